@@ -45,6 +45,7 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 		"eth_newFilter": {map[string]any{"address": alice}}, "eth_newBlockFilter": {}, "eth_newPendingTransactionFilter": {true},
 		"eth_getFilterChanges": {"0x1"}, "eth_getFilterLogs": {"0x1"}, "eth_uninstallFilter": {"0x1"},
 		"ledger_getAuthority": {alice}, "ledger_getHold": {alice}, "ledger_getHolder": {bob, alice}, "ledger_getMetadata": {bob},
+		"ledger_getDeposit": {bob}, "ledger_listDepositChoices": {alice, map[string]any{"limit": 1}},
 		"ledger_getHistory": {map[string]any{"reference": "inv-1"}, map[string]any{"limit": 2, "cursor": "3.1"}},
 		"ledger_pending":    {map[string]any{"account": alice}, map[string]any{"limit": 1, "cursor": "7"}}, "ledger_peers": {},
 		"ledger_getBlockContents":    {0, 1},

@@ -82,7 +82,7 @@ func readAllowance(state ledger.Reader, id ledger.AllowanceID, time ledger.UnixT
 		return nil, err
 	}
 	out := wire.AllowanceOf(allowance)
-	if id.Purpose != ledger.PurposeIssue {
+	if id.Purpose != ledger.PurposeIssue && !id.Purpose.Delegated() {
 		return &out, nil
 	}
 	asset, err := readRecord(state, ledger.KeyAsset(id.Asset), ledger.DecodeAsset)

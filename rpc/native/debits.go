@@ -18,7 +18,7 @@ import (
 // large receipts that do not match.
 const maxDebitEvents = 4 * ledger.MaxLegs
 
-// debitFilter selects the transfers of an asset from an account, in blocks whose time is at least `since`.
+// debitFilter selects the legs that paid an asset from an account, in blocks whose time is at least `since`.
 type debitFilter struct {
 	account, asset crypto.Address
 	since          ledger.UnixTime
@@ -61,8 +61,9 @@ func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
 }
 
 func (f debitFilter) matches(e wire.Event) bool {
-	isDebit := e.Type == ledger.EventTransfer && e.From == f.account && e.Asset == f.asset
-	return isDebit && (f.payees == nil || f.payees[e.To])
+	leg, ok := e.Leg()
+	isDebit := ok && leg.From == f.account && leg.Asset == f.asset
+	return isDebit && (f.payees == nil || f.payees[leg.To])
 }
 
 // listDebits returns the part of an account's history that matches the filter. It never reads a payee's history,

@@ -46,7 +46,8 @@ func readHold(r ledger.Reader, id crypto.Address) (*wire.OpenHold, error) {
 	if !h.Arbiter.IsZero() {
 		out.Arbiter = &h.Arbiter
 	}
-	return out, nil
+	out.Committed, err = ledger.ReadCommitted(r, id)
+	return out, err
 }
 
 func takeHolder(req *jsonrpc.Request) wire.Holder {

@@ -89,8 +89,8 @@ func payeesOf(op ledger.Operation, events []ledger.Event) (payees []crypto.Addre
 		payees = append(payees, l.To)
 	}
 	for _, e := range events {
-		if e.Type == ledger.EventHoldCaptured {
-			payees = append(payees, e.To)
+		if e.Type.Captures() {
+			payees = append(payees, e.Payee())
 		}
 	}
 	return payees

@@ -29,8 +29,8 @@ const (
 	formWholeNumber   = "a whole number up to 2^53 - 1"
 	formStateKey      = "a state key: 0x and 1 to 256 bytes in hex"
 
-	formAllowanceID = `an object {owner, spender, purpose, asset}: purpose is "pay", "issue" or "admit", ` +
-		`and asset is an address that is omitted only for "admit"`
+	formAllowanceID = `an object {owner, spender, purpose, asset}: purpose is "pay", "issue", "admit", "redeem", "approve", ` +
+		`"freeze" or "unfreeze", and asset is an address that is omitted only for "admit"`
 	formAllowanceFilter = "an object {owner, spender} with at least one of the two addresses"
 )
 
@@ -140,6 +140,17 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Name: "ledger_getMetadata", Handle: reading(a, (*jsonrpc.Request).Address, readMetadata),
 			Params: []jsonrpc.Param{jsonrpc.Required("asset", formAddress)},
 			Bound:  jsonrpc.Allow,
+		},
+
+		// Deposit assets.
+		{
+			Name: "ledger_getDeposit", Handle: jsonrpc.With1((*jsonrpc.Request).Address, a.getDeposit),
+			Params: []jsonrpc.Param{jsonrpc.Required("asset", formAddress)},
+			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Address, a.getDeposit)),
+		}, {
+			Name: "ledger_listDepositChoices", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeAddressPage, a.listDepositChoices),
+			Params: []jsonrpc.Param{jsonrpc.Required("account", formAddress), paramPage},
+			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeAddressPage, a.listDepositChoices)),
 		},
 
 		// Allowances.

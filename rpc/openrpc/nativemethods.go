@@ -204,6 +204,20 @@ var nativeDocs = map[string]methodDoc{
 		result:      returns("metadata", schemaOf[wire.Metadata]()),
 	},
 
+	// Deposit assets.
+	"ledger_getDeposit": {
+		summary: "Get a deposit asset's bank, with its supply, reserve and committed reserves.",
+		description: "Monitor `position.uncommitted`: a larger payment to another bank is refused with `bankCannotSettle`. " +
+			"There are no deposit assets before protocol 5.",
+		params: []paramDoc{{"asset", schemaOf[crypto.Address](), "The asset's address."}},
+		result: returnsOrNull("deposit", "there is no such deposit asset", schemaOf[wire.Deposit]()),
+	},
+	"ledger_listDepositChoices": {
+		summary: "List the deposit assets that an account has chosen to receive, sorted by reserve asset.",
+		params:  []paramDoc{{"account", schemaOf[crypto.Address](), "The account."}, paramPage},
+		result:  returns("page", schemaOf[wire.DepositChoicePage]()),
+	},
+
 	// Allowances.
 	"ledger_getAllowance": {
 		summary:     "Get an allowance with its terms and remaining amount.",
@@ -288,8 +302,8 @@ var nativeDocs = map[string]methodDoc{
 	},
 	"ledger_listDebits": {
 		summary: "List the transactions that transferred an asset from an account, newest first.",
-		description: "The items are those of ledger_getHistory that have a `transfer` event from the account, " +
-			"including payments by its spenders. Captures, redemptions and clawbacks are not transfers. " +
+		description: "The items are those of ledger_getHistory that have a `transfer` or `paidOut` event from the account, " +
+			"including payments by its spenders. Captures, redemptions, clawbacks and `reservesMoved` events are not listed. " +
 			"Each call examines up to `limit` transactions that the account sent or that debited it, " +
 			"so incoming payments cost nothing. A page can therefore be empty; continue until `next` is null. " +
 			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",

@@ -57,7 +57,8 @@ var typeTexts = map[string]string{
 	"Upgrade":            "A scheduled protocol upgrade, which takes effect at `height`.",
 	"Authority": "The keys that can sign for an account; the signers' weights must reach the threshold. " +
 		"`holds` counts the open holds in which the account is the payer or payee.",
-	"OpenHold":      "An open hold and its remaining amount. At expiry (Unix seconds), the remainder returns to the payer automatically.",
+	"OpenHold": "An open hold and its remaining amount. At expiry (Unix seconds), the remainder returns to the payer automatically. " +
+		"`committed` is present, and true, if the payer's bank has committed its reserves to the remainder.",
 	"Holder":        "An issuer's controls on one account. Each control applies only if the asset has the corresponding flag.",
 	"Metadata":      "The URI of an asset's terms, and the document's hash. The issuer chooses the hash function.",
 	"AssetPage":     "A page of assets. `next` is the cursor of the following page, or null on the last page.",
@@ -76,13 +77,23 @@ var typeTexts = map[string]string{
 	"Hold": "The terms of a new hold. The `from` account must authorise it. If there is no arbiter, the payee can capture it.",
 
 	"Allowance": "A bounded right that an owner has granted to a spender, as of the latest block's time. " +
-		"`dormant` is present, and true, if the purpose is `issue` and the owner is no longer the issuer: " +
+		"`dormant` is present, and true, if the purpose is neither `pay` nor `admit`, and the owner is no longer the issuer: " +
 		"the allowance is unusable unless the asset is handed back. " +
 		"`amount` is the limit for each period, or the total limit if `renews` is null. " +
-		"For the purpose `admit`, amounts are numbers of accounts and `asset` is null.",
+		"For the purpose `admit`, amounts are numbers of accounts and `asset` is null. " +
+		"For `approve`, `freeze` and `unfreeze`, they are numbers of operations.",
 	"AllowanceID":     "Identifies an allowance. `asset` is omitted if and only if the purpose is `admit`.",
 	"AllowanceFilter": "Selects allowances by owner, by spender, or by both. At least one is required.",
 	"AllowancePage":   "A page of allowances. `next` is the cursor of the following page, or null on the last page.",
+
+	"Deposit": "The bank behind a deposit asset. The asset converts only while `member` is active. " +
+		"`position` is null for a bound API key, unless the key is bound to the issuer.",
+	"BankPosition": "A bank's deposits and reserve after one block. `supply` is that of the deposit asset. " +
+		"`reserve` is the issuer's balance of the reserve asset, including held and frozen amounts. " +
+		"`committed` is the sum of the committed holds. " +
+		"`uncommitted` is the part of the reserve that is not held, frozen or committed, which limits new payments to other banks.",
+	"DepositChoice":     "The deposit asset that an account receives when it is paid in any deposit asset with this reserve asset.",
+	"DepositChoicePage": "A page of choices. `next` is the cursor of the following page, or null on the last page.",
 
 	"InactivePayee": "A payee that can receive funds, but cannot spend or return them. `reason` is `memberSuspended` or `memberRemoved`.",
 	"ProposalDryRun": "The result that a proposal's actions would have in the next block. " +

@@ -78,6 +78,7 @@ func init() { // in init, because the maps refer to themselves through named
 		"Asset.status":          fixed(oneOf(assetStatuses()...)),
 		"Asset.name":            fixed(textSchema(1, ledger.MaxNameBytes)),
 		"CreateAsset.name":      fixed(textSchema(1, ledger.MaxNameBytes)),
+		"CreateDeposit.name":    fixed(textSchema(1, ledger.MaxNameBytes)),
 		"Page.limit":            fixed(integer(1, 1000)),
 		"ErrorData.name":        fixed(oneOf(ErrorNames()...)),
 		"ErrorData.code":        named("ResultCode"),
@@ -204,7 +205,7 @@ func eventField(g *schemas, t ledger.EventType, key string) schema {
 		return special(g)
 	}
 	switch key {
-	case "account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender":
+	case "account", "issuer", "from", "to", "asset", "member", "hold", "arbiter", "owner", "spender", "payer", "payee", "reserveAsset":
 		return refTo[crypto.Address](g)
 	case "amount", "cap", "spent", "remaining":
 		return refTo[ledger.Amount](g)

@@ -9,9 +9,9 @@ import (
 type Allowance struct {
 	Owner     crypto.Address   `json:"owner"`
 	Spender   crypto.Address   `json:"spender"`
-	Purpose   ledger.Purpose   `json:"purpose"`  // "pay", "issue" or "admit"
+	Purpose   ledger.Purpose   `json:"purpose"`  // one of ledger.Purposes
 	Asset     *crypto.Address  `json:"asset"`    // null if the purpose is "admit"
-	Amount    ledger.Amount    `json:"amount"`   // the limit for each period, or in total; for "admit", a number of accounts
+	Amount    ledger.Amount    `json:"amount"`   // the limit for each period, or in total; see ledger.Purpose.Counts for the unit
 	Period    uint64           `json:"period"`   // seconds after which the amount renews; 0 if it renews monthly or never
 	Monthly   bool             `json:"monthly"`  // the amount renews when a calendar month starts in UTC
 	AnyPayee  bool             `json:"anyPayee"` // if false, only Payees are permitted
@@ -21,8 +21,8 @@ type Allowance struct {
 	Remaining ledger.Amount    `json:"remaining"` // what the spender can use now
 	Renews    *uint64          `json:"renews"`    // block time at which the next period starts; null if it never renews
 
-	// Dormant marks an allowance to issue whose owner is no longer the asset's issuer. It cannot be used, whatever
-	// remains, unless the asset is handed back.
+	// Dormant marks an allowance for an issuer's work whose owner is no longer the asset's issuer. It cannot be used,
+	// whatever remains, unless the asset is handed back.
 	Dormant bool `json:"dormant,omitempty"`
 }
 

@@ -26,7 +26,7 @@ var descriptors = map[ledger.Kind]struct {
 	ledger.KindIssue:       {Shown | Simulated, "Creates an amount of an asset; the sender must be its issuer."},
 	ledger.KindRedeem: {
 		Shown | Simulated,
-		"Destroys an amount of an asset; the sender must be its issuer, and the `from` account must authorise it.",
+		"Destroys an amount of an asset, which the `from` account must authorise. " + issuerOr("redeem"),
 	},
 	ledger.KindPauseAsset:  {Simulated, "Stops every movement of an asset; the sender must be its issuer."},
 	ledger.KindResumeAsset: {Simulated, "Resumes a paused asset; the sender must be its issuer."},
@@ -61,14 +61,14 @@ var descriptors = map[ledger.Kind]struct {
 		"Sets the URI and hash of an asset's terms; an empty URI and a zero hash clear them. " +
 			"The sender must be the asset's issuer.",
 	},
-	ledger.KindApproveHolder:  {Shown, "Lets an account receive a restricted asset. The sender must be the asset's issuer."},
-	ledger.KindRevokeHolder:   {Shown, "Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer."},
-	ledger.KindFreezeHolder:   {Shown, "Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer."},
-	ledger.KindUnfreezeHolder: {Shown, "Reverses freezeHolder; the sender must be the asset's issuer."},
+	ledger.KindApproveHolder:  {Shown, "Lets an account receive a restricted asset. " + issuerOr("approve")},
+	ledger.KindRevokeHolder:   {Shown, "Revokes a holder's approval; the account keeps its balance. " + issuerOr("approve")},
+	ledger.KindFreezeHolder:   {Shown, "Stops an account from spending and receiving a freezable asset. " + issuerOr("freeze")},
+	ledger.KindUnfreezeHolder: {Shown, "Reverses freezeHolder. " + issuerOr("unfreeze")},
 	ledger.KindFreezeBalance: {
 		Shown,
 		"Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. " +
-			"The sender must be the asset's issuer.",
+			issuerOr("freeze") + " Lowering the amount needs its `unfreeze` allowance instead.",
 	},
 	ledger.KindClawback: {
 		Shown,
@@ -112,7 +112,8 @@ var descriptors = map[ledger.Kind]struct {
 			"or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), " +
 			"every calendar month in UTC if `monthly` is true, or never. " +
 			"Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. " +
-			"Replaces an allowance with the same spender, purpose and asset. Needs protocol 3.",
+			"Replaces an allowance with the same spender, purpose and asset. Needs protocol 3. " +
+			"From protocol 5, the purposes `redeem`, `approve`, `freeze` and `unfreeze` let the spender send the issuer's own operations.",
 	},
 	ledger.KindRevokeAllowance:     {Customer | Shown | Simulated, "Ends one of the sender's allowances. Needs protocol 3."},
 	ledger.KindRevokeAllAllowances: {Customer | Shown | Simulated, "Ends every allowance that the sender has granted. Needs protocol 3."},
@@ -138,6 +139,22 @@ var descriptors = map[ledger.Kind]struct {
 			"the keys are replaced after seven days, unless the current keys cancel the recovery. Needs protocol 3.",
 	},
 	ledger.KindCancelRecovery: {Simulated, "Cancels the pending recovery of the sender's account. Needs protocol 3."},
+	ledger.KindCreateDeposit: {
+		0,
+		"Creates a deposit asset, whose issuer is permanently the sender. The sender's balance of `reserveAsset` settles payments " +
+			"to other banks. `member` must be another account that sponsors the sender, has the issuer role and authorises the operation. " +
+			"Needs protocol 5.",
+	},
+	ledger.KindChooseDeposit: {
+		Customer | Shown | Simulated,
+		"Selects the deposit asset that the sender receives when it is paid in any deposit asset with the same reserve asset. " +
+			"The sender must be an approved, unfrozen holder. Replaces its earlier choice. `validUntil` is required. Needs protocol 5.",
+	},
+}
+
+// issuerOr describes who may send an operation that the issuer can delegate with the purpose.
+func issuerOr(purpose string) string {
+	return "The sender must be the asset's issuer or, from protocol 5, have the issuer's `" + purpose + "` allowance."
 }
 
 // Has reports whether an operation has the trait. An operation without a descriptor has none.
