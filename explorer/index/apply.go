@@ -63,6 +63,12 @@ func (h *blockIndexer) apply(e *ledger.Event) error {
 		return h.asset(e)
 	case ledger.EventHolderApproved, ledger.EventHolderRevoked, ledger.EventHolderFrozen, ledger.EventHolderUnfrozen, ledger.EventBalanceFrozen:
 		return h.holder(e)
+	case ledger.EventDepositCreated:
+		return h.newDeposit(e)
+	case ledger.EventDepositChosen:
+		return h.choose(e)
+	case ledger.EventHoldCommitted:
+		return h.commitHold(e)
 	}
 	return h.govern(e)
 }
@@ -78,8 +84,8 @@ func (h *blockIndexer) addEvent(e *ledger.Event) error {
 		return fmt.Errorf("event %s: %w", e.Type.Name(), err)
 	}
 	asset := optional(e.Asset)
-	if isAllowanceEvent(e.Type) {
-		asset = nil // an allowance is a matter between two accounts, and is not listed among its asset's events
+	if isAllowanceEvent(e.Type) || e.Type.Converts() || e.Type == ledger.EventHoldCommitted {
+		asset = nil // the event is a matter between two accounts, and is not listed among its asset's events
 	}
 	h.w.Add(store.Events, int64(h.position), h.n, int64(e.Type), asset, string(body))
 	return nil
@@ -95,20 +101,19 @@ func optional(a crypto.Address) []byte {
 
 // move writes one movement row, and adds a posting for each changed balance. It also updates the supply or hold.
 func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
-	if err := h.addMovement(e); err != nil {
-		return err
+	if e.Type != ledger.EventPaidIn {
+		if err := h.addMovement(e); err != nil {
+			return err
+		}
 	}
-	if h.movements++; h.firstMovement < 0 {
-		h.firstMovement = h.n
-	}
+	h.countMovement(e, m)
 	h.assetMovements[e.Asset]++
 	h.post(e, e.From, m.From)
 	h.post(e, e.To, m.To)
 	if m.Issues() || m.Redeems() {
-		return h.supply(e, m)
-	}
-	if m.ChangesOwner() {
-		h.transfers++
+		if err := h.supply(e, m); err != nil {
+			return err
+		}
 	}
 	if m.UsesHold() {
 		return h.hold(e)
@@ -116,12 +121,36 @@ func (h *blockIndexer) move(e *ledger.Event, m ledger.Movement) error {
 	return nil
 }
 
+// countMovement adds a movement to the counts of its transaction and block. A conversion counts once, as a transfer.
+func (h *blockIndexer) countMovement(e *ledger.Event, m ledger.Movement) {
+	if e.Type == ledger.EventReservesMoved || e.Type == ledger.EventPaidIn {
+		return
+	}
+	if h.movements++; h.firstMovement < 0 {
+		h.firstMovement = h.n
+	}
+	if m.ChangesOwner() && e.Type != ledger.EventIssue && e.Type != ledger.EventRedeem {
+		h.transfers++
+	}
+}
+
+// movementIndex returns the index of the row in movements to which the current event belongs. See store.PaidInOffset.
+func (h *blockIndexer) movementIndex(e *ledger.Event) int64 {
+	if e.Type == ledger.EventPaidIn {
+		return h.n - store.PaidInOffset
+	}
+	return h.n
+}
+
 // addMovement writes a row of the movements table. The row of a capture also gets the reference of its hold.
 func (h *blockIndexer) addMovement(e *ledger.Event) error {
-	hold := e.Other // zero unless the event concerns a hold
-	table, row := store.Movements, []any{int64(h.position), h.n, int64(e.Type), e.Asset[:], optional(e.From), optional(e.To),
+	payee, hold := e.Payee(), e.Other // the hold is zero unless the event concerns one
+	if e.Type == ledger.EventReservesMoved {
+		payee, hold = e.To, crypto.Address{}
+	}
+	table, row := store.Movements, []any{int64(h.position), h.n, int64(e.Type), e.Asset[:], optional(e.From), optional(payee),
 		store.AmountBytes(e.Amount), optional(hold), e.SenderReference(), store.ReferenceKey(e.SenderReference()), h.movementSegments.Next()}
-	if e.Type == ledger.EventHoldCaptured {
+	if e.Type.Captures() {
 		r, err := h.find(h.ctx, store.KindHold, hold[:])
 		if err != nil {
 			return err
@@ -134,11 +163,14 @@ func (h *blockIndexer) addMovement(e *ledger.Event) error {
 	return nil
 }
 
-// supply applies an issue or a redemption to the asset's supply.
+// supply applies an issue, a redemption or one side of a conversion to the asset's supply.
 func (h *blockIndexer) supply(e *ledger.Event, m ledger.Movement) error {
 	return change(h.ctx, h.state, store.KindAsset, e.Asset[:], e, func(a *store.AssetRecord) (ok bool) {
 		a.Supply, ok = m.SupplyAfter(a.Supply, e.Amount)
-		h.w.Add(store.Supplies, e.Asset[:], int64(h.position), h.n, store.AmountBytes(a.Supply))
+		h.w.Add(store.Supplies, e.Asset[:], int64(h.position), h.movementIndex(e), store.AmountBytes(a.Supply))
+		if a.Deposit != nil {
+			addToSums(a.Deposit, e)
+		}
 		return ok
 	})
 }

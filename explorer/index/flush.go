@@ -97,7 +97,7 @@ func putRecord(w *store.Writer, kind store.RecordKind, key []byte, value any, fr
 		w.Add(store.Proposals, int64(binary.BigEndian.Uint64(key)), v.Proposer[:], int64(v.Status), record)
 	case *store.AllowanceRecord:
 		putAllowance(w, key, v, record)
-	case *store.ParametersRecord, *ledger.Predecessor: // stored only in the versions table
+	case *store.ParametersRecord, *store.ChoiceRecord, *ledger.Predecessor: // stored only in the versions table
 	default:
 		return fmt.Errorf("no table stores records of kind %d", kind)
 	}

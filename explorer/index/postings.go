@@ -35,7 +35,7 @@ var sides = [...]int64{
 
 func (h *blockIndexer) post(e *ledger.Event, account crypto.Address, change ledger.BalanceChange) {
 	if change != ledger.BalanceUnchanged {
-		h.postings = append(h.postings, posting{balanceID{account, e.Asset}, e.Amount, h.position, h.n, uint32(len(h.postings)), e.Type, change})
+		h.postings = append(h.postings, posting{balanceID{account, e.Asset}, e.Amount, h.position, h.movementIndex(e), uint32(len(h.postings)), e.Type, change})
 	}
 }
 

@@ -105,7 +105,7 @@ func (h *blockIndexer) hold(e *ledger.Event) error {
 		}
 		return h.countHold(e, 1)
 	}
-	ended := false
+	var ended, committed bool
 	err := change(h.ctx, h.state, store.KindHold, e.Other[:], e, func(r *store.HoldRecord) (ok bool) {
 		if r.Status != store.HoldOpen {
 			return false
@@ -113,8 +113,9 @@ func (h *blockIndexer) hold(e *ledger.Event) error {
 		if r.Left, ok = r.Left.Sub(e.Amount); !ok {
 			return false
 		}
+		committed = r.Committed
 		switch {
-		case e.Type == ledger.EventHoldCaptured:
+		case e.Type.Captures():
 			if r.Captured, ok = r.Captured.Add(e.Amount); !ok {
 				return false
 			}
@@ -133,6 +134,9 @@ func (h *blockIndexer) hold(e *ledger.Event) error {
 		}
 		return true
 	})
+	if err == nil && committed {
+		err = h.changeCommitted(e, e.Amount, ledger.Amount.Sub)
+	}
 	if err != nil || !ended {
 		return err
 	}

@@ -212,9 +212,10 @@ func (r *rollback) restoreCounts() {
 			counted[id.asset] = true
 			r.exec(
 				"UPDATE asset_counts SET holders = (SELECT count(*) FROM holdings "+
-					"WHERE asset = ? AND funded = 1), movements = (SELECT count(*) FROM movements WHERE asset = ?) "+
-					"WHERE asset = ?",
-				id.asset[:], id.asset[:], id.asset[:])
+					"WHERE asset = ? AND funded = 1), movements = (SELECT count(*) FROM movements WHERE asset = ?) + "+
+					"(SELECT count(*) FROM supplies s WHERE s.asset = ? AND "+ // the conversions into the asset
+					"s.asset <> (SELECT m.asset FROM movements m WHERE m.position = s.position AND m.n = s.n)) WHERE asset = ?",
+				id.asset[:], id.asset[:], id.asset[:], id.asset[:])
 		}
 	}
 }

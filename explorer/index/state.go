@@ -84,6 +84,8 @@ func emptyRecord(kind store.RecordKind) any {
 		return new(store.ParametersRecord)
 	case store.KindAllowance:
 		return new(store.AllowanceRecord)
+	case store.KindChoice:
+		return new(store.ChoiceRecord)
 	}
 	panic(fmt.Sprintf("index: unknown record kind %d", kind))
 }

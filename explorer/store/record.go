@@ -24,6 +24,8 @@ const (
 	KindAllowance  RecordKind = 8 // key: see AllowanceKey
 	// KindPredecessor is a ledger.Predecessor. Only a successor has this record, at height 0.
 	KindPredecessor RecordKind = 9 // key: a zero byte
+	// KindChoice is stored only in the versions table.
+	KindChoice RecordKind = 10 // key: see ChoiceKey
 )
 
 // SingleKey is the key of the kinds that have only one record. It must not be modified.
@@ -51,7 +53,8 @@ type AssetRecord struct {
 	Status   ledger.AssetStatus `json:"status"`
 	URI      string             `json:"uri,omitempty"`
 	Hash     crypto.Hash        `json:"hash,omitzero"`
-	Holds    uint64             `json:"holds,omitempty"` // number of open holds
+	Holds    uint64             `json:"holds,omitempty"`   // number of open holds
+	Deposit  *DepositRecord     `json:"deposit,omitempty"` // nil unless the asset is a deposit asset
 }
 
 // HolderRecord holds the issuer's approval and freezes for one account.
@@ -96,6 +99,7 @@ type HoldRecord struct {
 	Expiry    ledger.UnixTime `json:"expiry"`
 	Reference string          `json:"reference,omitempty"`
 	Status    HoldStatus      `json:"status"`
+	Committed bool            `json:"committed,omitempty"` // the hold commits reserves while it is open
 }
 
 // MemberRecord is a member's state.
