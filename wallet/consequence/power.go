@@ -26,7 +26,7 @@ func (c *checker) powers(actions ledger.ActionList) {
 		}
 		if text := exposureText(ledger.PreviewPowers(quorum.Records(members), actions)); text != "" {
 			c.warn("%s\nAlternatively, first upgrade to protocol 3, which keeps all powers even: "+
-				"see docs/network/protocol-upgrades.md#upgrading-to-protocol-3", text)
+				"see docs/releases/upgrading.md#upgrading-to-protocol-3", text)
 		}
 		return nil
 	})
