@@ -33,11 +33,25 @@ func TestOtherLanguagesGuidePrintsTheDocumentedOutput(t *testing.T) {
 	checkExamples(t, append([]example{setup}, readExamples(t, "../../docs/payments/other-languages.md")...), devnettest.FreePorts(t, 4))
 }
 
-// In each round, three workers execute the same orders in different sequences while messages are lost. Two workers are
-// killed as they send a transaction, each together with a follower. The store is then lost.
 func TestPythonExamplePaysAndCreditsEachOrderOnce(t *testing.T) {
 	t.Parallel()
-	b, random := newBackEnd(t), network.Random(t)
+	t.Run("one asset", func(t *testing.T) {
+		t.Parallel()
+		payAndCreditOnce(t, newBackEnd(t))
+	})
+	t.Run("two banks", func(t *testing.T) {
+		t.Parallel()
+		b := newBackEnd(t)
+		b.foundBanks()
+		b.addReserves(aliceDeposit)
+		payAndCreditOnce(t, b)
+	})
+}
+
+// In each round, three workers execute the same orders in different sequences while messages are lost. Two workers are
+// killed as they send a transaction, each together with a follower. The store is then lost.
+func payAndCreditOnce(t *testing.T, b *backEnd) {
+	random := network.Random(t)
 	books, want := b.database("books.db"), map[string]int{}
 	for round := range network.Rounds(t, 1, 1, 100) {
 		var orders []object
@@ -345,6 +359,7 @@ func TestPythonExampleFollowsTheRulesForDeposits(t *testing.T) {
 	const issuer = "validator0"
 	created := apply(t, b.nodes, &ledger.CreateAsset{Symbol: "BOND", Name: "Bond", Flags: ledger.FlagFreezable | ledger.FlagClawback}, issuer)
 	b.asset = b.Ledger.AssetAddress(ledgertest.Address(issuer), created.Nonce)
+	b.received = b.asset
 	apply(t, b.nodes, &ledger.Issue{Asset: b.asset, To: alice, Amount: units(10_000)}, issuer)
 	holds := map[string]crypto.Address{}
 	for _, reference := range []string{"open", "ended", "pruned"} {
@@ -398,5 +413,48 @@ func TestPythonExampleFollowsTheRulesForDeposits(t *testing.T) {
 	defer cancel()
 	if out, err := b.followCommand(ctx, b.url).CombinedOutput(); err == nil || !strings.Contains(string(out), "was replaced") {
 		t.Fatalf("the follower ended with %v:\n%s", err, out)
+	}
+}
+
+func TestPythonExamplePaysAndCreditsAcrossBanks(t *testing.T) {
+	t.Parallel()
+	b := newBackEnd(t)
+	b.foundBanks()
+	w, books, order := b.worker("alice", b.url, 60), b.database("books.db"), b.order("invoice", 300)
+
+	t.Log("an order that the bank cannot settle fails, and is later paid once, also after the store is lost")
+	w.expect(order, "failed", "bank cannot settle")
+	b.addReserves(1000)
+	paid := w.expect(order, "paid", "")
+	must(b.database("payments.db").Exec("DELETE FROM records"))(t)
+	if again := w.expect(order, "paid", ""); again != paid {
+		t.Errorf("got %+v, but first %+v", again, paid)
+	}
+	b.checkPaid("invoice")
+
+	t.Log("a converted capture is credited to its hold's reference, and conversions are numbered separately")
+	hold := w.expect(with(b.order("escrow", 50), object{"type": "hold", "expiry": b.since + 100_000}), "paid", "").Hold
+	capture := object{"key": "sale", "since": b.since, "type": "capture", "hold": hold, "amount": 50}
+	captured := b.worker("shop", b.url, 60).expect(capture, "paid", "")
+	converted, plain := toShop("alice", "batch", b.asset, 1).Legs[0], leg("alice", "shop", b.Ledger.Settlement, 1)
+	batch := apply(t, b.nodes, &ledger.Transfer{Legs: []ledger.Leg{plain, converted, plain, converted}}, "alice")
+	want := map[string]int{"invoice": 300, "escrow": 50, "batch": 2}
+	kill := b.start(b.followCommand(t.Context(), b.url))
+	b.awaitBalances(books, want)
+
+	t.Log("a replay credits nothing again, and neither does a change of bank")
+	kill()
+	must(books.Exec("DELETE FROM cursors"))(t)
+	shop := ledgertest.Address("shop")
+	apply(t, b.nodes, &ledger.ApproveHolder{Asset: b.asset, Account: shop}, "bank0")
+	apply(t, b.nodes, &ledger.Issue{Asset: b.asset, To: shop, Amount: ledger.NewAmount(1)}, "bank0")
+	b.transfer("shop", "change of bank", b.asset, 1)
+	b.start(b.followCommand(t.Context(), b.url))
+	b.awaitBalances(books, want)
+	var ids string
+	err := books.QueryRow("SELECT group_concat(id, ' ' ORDER BY rowid) FROM deposits").Scan(&ids)
+	wantIDs := fmt.Sprintf("%[2]s-%[1]s-in0 %[3]s-%[1]s-in0 %[4]s-%[1]s-in0 %[4]s-%[1]s-in1", shop, paid.Hash, captured.Hash, batch.Hash)
+	if ids != strings.ToLower(wantIDs) {
+		t.Errorf("the deposits are %q, want %q (%v)", ids, wantIDs, err)
 	}
 }

@@ -26,6 +26,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/test/network"
@@ -53,20 +54,43 @@ type backEnd struct {
 	nodes       *client.Client
 	python, dir string
 	url         string
-	asset       crypto.Address
+	asset       crypto.Address // alice pays in this asset
+	received    crypto.Address // the shop receives and follows this asset
 	since       int64
 }
 
 func newBackEnd(t *testing.T) *backEnd {
 	b := &backEnd{t: t, since: time.Now().Unix()}
 	b.python, b.dir = pythonExample(t)
-	b.Network = network.New(t, 1, network.Options{People: []string{"alice", "shop"}})
+	b.Network = network.New(t, 1, network.Options{People: []string{"alice", "shop"}, Genesis: func(g *ledger.Genesis) { g.Protocol = ledger.Protocol }})
 	b.StartAll()
 	b.WaitHeight(0, 2)
-	b.url, b.asset = b.RPC(0).URL(), b.Ledger.Settlement
+	b.url, b.asset, b.received = b.RPC(0).URL(), b.Ledger.Settlement, b.Ledger.Settlement
 	b.nodes = must(client.Dial(t.Context(), b.url))(t)
 	t.Cleanup(func() { b.nodes.Close() })
 	return b
+}
+
+const aliceDeposit = 1_000_000_000
+
+// foundBanks makes alice a customer of "bank0", which has no reserves yet, and the shop a customer of "bank1".
+func (b *backEnd) foundBanks() {
+	const admin = "validator0"
+	found := func(issuer, customer string) crypto.Address {
+		apply(b.t, b.nodes, &ledger.AdmitAccount{Account: ledgertest.Address(issuer)}, admin)
+		create := &ledger.CreateDeposit{Symbol: strings.ToUpper(issuer), Name: issuer, ReserveAsset: b.Ledger.Settlement, Member: ledgertest.Address(admin)}
+		asset := b.Ledger.AssetAddress(ledgertest.Address(issuer), apply(b.t, b.nodes, create, issuer, admin).Nonce)
+		apply(b.t, b.nodes, &ledger.ApproveHolder{Asset: asset, Account: ledgertest.Address(customer)}, issuer)
+		apply(b.t, b.nodes, &ledger.ChooseDeposit{Asset: asset}, customer)
+		return asset
+	}
+	b.asset, b.received = found("bank0", "alice"), found("bank1", "shop")
+	apply(b.t, b.nodes, &ledger.Issue{Asset: b.asset, To: ledgertest.Address("alice"), Amount: ledger.NewAmount(aliceDeposit)}, "bank0")
+}
+
+// addReserves adds to the reserve of alice's bank.
+func (b *backEnd) addReserves(amount uint64) {
+	apply(b.t, b.nodes, &ledger.Issue{Asset: b.Ledger.Settlement, To: ledgertest.Address("bank0"), Amount: ledger.NewAmount(amount)}, "issuer")
 }
 
 type object = map[string]any
@@ -92,7 +116,7 @@ func (b *backEnd) command(ctx context.Context, signer, urls string, args ...stri
 }
 
 func (b *backEnd) followCommand(ctx context.Context, urls string, flags ...string) *exec.Cmd {
-	return b.command(ctx, "shop", urls, append([]string{"follow", ledgertest.Address("shop").String(), b.asset.String()}, flags...)...)
+	return b.command(ctx, "shop", urls, append([]string{"follow", ledgertest.Address("shop").String(), b.received.String()}, flags...)...)
 }
 
 // start runs a command until the test ends or kill is called. If the test fails, it logs the end of the standard error.
@@ -134,7 +158,7 @@ func (b *backEnd) database(name string) *sql.DB {
 func (b *backEnd) awaitBalances(books *sql.DB, want map[string]int) {
 	b.t.Helper()
 	// A payment to oneself is no deposit, but advances the cursor.
-	last := must(b.nodes.Receipt(b.t.Context(), b.transfer("shop", "itself", b.asset, 1).Hash))(b.t)
+	last := must(b.nodes.Receipt(b.t.Context(), b.transfer("shop", "itself", b.received, 1).Hash))(b.t)
 	b.Until("the followers have caught up", func() error {
 		return books.QueryRow("SELECT height FROM cursors WHERE height >= ?", last.Height).Scan(new(int))
 	})

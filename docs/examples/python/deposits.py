@@ -2,6 +2,7 @@
 
 import logging
 import time
+from collections import Counter
 from collections.abc import Iterator
 
 from books import Books, Cursor, Deposit
@@ -20,7 +21,8 @@ from node import (
 )
 
 BLOCK_START = -2  # the index of a cursor before a block's first notice
-DEPOSIT_EVENTS = {"transfer", "issue", "holdCaptured", "clawback"}
+DEPOSIT_EVENTS = {"transfer", "issue", "holdCaptured", "clawback", "paidIn"}
+NO_HOLD = "0x" + "0" * 40  # the hold of a paidIn event that is not a capture
 PERMANENT = DENIED | PRUNED | {"wrongNetwork"}
 
 log = logging.getLogger(__name__)
@@ -29,7 +31,8 @@ log = logging.getLogger(__name__)
 def is_deposit(event: Json, account: str) -> bool:
     if event["type"] not in DEPOSIT_EVENTS:
         return False
-    return event["to"] == account and event.get("from") != account and int(event["amount"]) > 0
+    payer = event["payer"] if event["type"] == "paidIn" else event.get("from")
+    return event["to"] == account and payer != account and int(event["amount"]) > 0
 
 
 class Follower:
@@ -98,15 +101,20 @@ class Follower:
         account = self._books.account
         self._holds.learn(receipt["events"])
         # The ID counts only this account's deposits, because a bound API key does not see all events.
-        for count, event in enumerate(event for event in receipt["events"] if is_deposit(event, account)):
+        # Conversions have a separate count, so that the other IDs equal those from a follower that skips paidIn.
+        counts: Counter[str] = Counter()
+        for event in (event for event in receipt["events"] if is_deposit(event, account)):
+            series = "in" if event["type"] == "paidIn" else ""
+            deposit_id = f"{receipt['hash']}-{account.lower()}-{series}{counts[series]}"
+            counts[series] += 1
             if event["asset"] == self._books.asset:  # any issuer can send a worthless asset
-                deposit_id = f"{receipt['hash']}-{account.lower()}-{count}"
-                customer = self._customer(event, receipt["height"])
-                yield Deposit(deposit_id, int(event["amount"]), customer, event.get("hold"))
+                hold = None if event.get("hold") == NO_HOLD else event.get("hold")
+                customer = self._customer(event["reference"], hold, receipt["height"])
+                yield Deposit(deposit_id, int(event["amount"]), customer, hold)
 
-    def _customer(self, event: Json, height: int) -> str | None:
+    def _customer(self, reference: str, hold: str | None, height: int) -> str | None:
         """Payers name the customer in the reference of their payment or hold."""
-        hold_reference = self._holds.find(event["hold"], height) if event["type"] == "holdCaptured" else ""
+        hold_reference = self._holds.find(hold, height) if hold else ""
         if hold_reference is None:
             return None
-        return hold_reference or event["reference"] or None
+        return hold_reference or reference or None
