@@ -37,7 +37,7 @@ func (c *Client) Balances(ctx context.Context, account crypto.Address, page wire
 }
 
 // Debits is like History, for the transactions that transferred an asset from an account at or after a block time.
-// A page may be empty although another follows.
+// A deposit asset also selects the others with the same reserve asset. A page may be empty although another follows.
 func (c *Client) Debits(ctx context.Context, account, asset crypto.Address, since ledger.UnixTime, page wire.Page) (*wire.HistoryPage, error) {
 	return answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page)
 }

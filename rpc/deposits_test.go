@@ -159,6 +159,8 @@ func TestConvertedLegsAreDebitsOfThePayerOnly(t *testing.T) {
 	k.must(bob, terms)
 	sent, collected := k.must(bob, transferOfLegs(k.toShop(1))), k.must(k.shop, debitOfLegs(k.toShop(2)))
 	k.must(k.shop, &ledger.CaptureHold{Hold: k.holdFor(k.shop, 3), Amount: ledger.NewAmount(3)})
+	franc := k.must(alice, &ledger.CreateAsset{Symbol: "FRANC", Name: "Franc"}).Events[0].Asset
+	other := k.openBank(alice, "DEPF", franc, bob)
 	h := k.unbound()
 	for name, c := range map[string]struct {
 		account, asset crypto.Address
@@ -168,7 +170,9 @@ func TestConvertedLegsAreDebitsOfThePayerOnly(t *testing.T) {
 		"any payee":        {bob, k.a, nil, []crypto.Hash{collected.Hash, sent.Hash}},
 		"the payee":        {bob, k.a, []crypto.Address{k.shop}, []crypto.Hash{collected.Hash, sent.Hash}},
 		"the banks":        {bob, k.a, []crypto.Address{k.notary, k.bankB, {}}, nil},
-		"the target asset": {bob, k.b, nil, nil},
+		"another bank":     {bob, k.b, nil, []crypto.Hash{collected.Hash, sent.Hash}},
+		"another currency": {bob, other, nil, nil},
+		"the payee's":      {k.shop, k.b, nil, nil},
 		"the reserve":      {k.notary, k.node.net.Settlement, nil, nil},
 	} {
 		var page wire.HistoryPage

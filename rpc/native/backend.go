@@ -288,7 +288,8 @@ type PlaceQuery struct {
 	// or appears in an event.
 	Account *crypto.Address
 	// Asset matches events about an asset. If Account is also set, Asset instead restricts the account's history to
-	// the positions that may have transferred the asset from the account, and Descending must be set.
+	// the positions that may have transferred the asset from the account, and Descending must be set. The zero address
+	// then stands for any asset.
 	Asset *crypto.Address
 	// Reference matches events with this reference (wire.SameReference).
 	Reference string

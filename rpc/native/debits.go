@@ -3,7 +3,6 @@ package native
 import (
 	"context"
 	"encoding/json"
-	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/jsonfile"
@@ -18,9 +17,11 @@ import (
 // large receipts that do not match.
 const maxDebitEvents = 4 * ledger.MaxLegs
 
-// debitFilter selects the legs that paid an asset from an account, in blocks whose time is at least `since`.
+// debitFilter selects the legs that paid an asset from an account, in blocks whose time is at least `since`. For a
+// deposit asset, it also selects those in the others with the same reserve asset, because they can pay the same bills.
 type debitFilter struct {
 	account, asset crypto.Address
+	reserveAsset   crypto.Address // zero unless the asset is a deposit asset
 	since          ledger.UnixTime
 	payees         map[crypto.Address]bool // nil for any payee
 }
@@ -60,10 +61,24 @@ func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
 	return payees
 }
 
-func (f debitFilter) matches(e wire.Event) bool {
-	leg, ok := e.Leg()
-	isDebit := ok && leg.From == f.account && leg.Asset == f.asset
-	return isDebit && (f.payees == nil || f.payees[leg.To])
+// matches reports whether the filter selects a leg in the events.
+func (f debitFilter) matches(state ledger.Reader, events []wire.Event) (bool, error) {
+	others := map[crypto.Address]bool{}
+	for i := range events {
+		switch leg, ok := events[i].Leg(); {
+		case !ok || leg.From != f.account || f.payees != nil && !f.payees[leg.To]:
+		case leg.Asset == f.asset:
+			return true, nil
+		case !f.reserveAsset.IsZero():
+			others[leg.Asset] = true
+		}
+	}
+	for asset := range others {
+		if d, _, err := ledger.ReadDeposit(state, asset); err != nil || d.ReserveAsset == f.reserveAsset {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // listDebits returns the part of an account's history that matches the filter. It never reads a payee's history,
@@ -81,11 +96,22 @@ func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, query debitQue
 			return newHistoryPage(p.limit).json(), nil
 		}
 	}
-	return a.debitPage(req.Binding(), f, q, p.limit)
+	state, err := a.node.State() // after the height, so that it has every asset that the page can meet
+	if err != nil {
+		return nil, err
+	}
+	d, isDeposit, err := ledger.ReadDeposit(state, f.asset)
+	if err != nil {
+		return nil, err
+	}
+	if isDeposit {
+		f.reserveAsset, q.Asset = d.ReserveAsset, &crypto.Address{}
+	}
+	return a.debitPage(req.Binding(), state, f, q, p.limit)
 }
 
 // debitPage examines up to limit positions of the query.
-func (a *API) debitPage(b *apikey.Binding, f debitFilter, q PlaceQuery, limit int) (jsonrpc.RawResult, error) {
+func (a *API) debitPage(b *apikey.Binding, state ledger.Reader, f debitFilter, q PlaceQuery, limit int) (jsonrpc.RawResult, error) {
 	places, partly, err := a.retainedPlaces(q)
 	if err != nil {
 		return nil, err
@@ -112,7 +138,11 @@ func (a *API) debitPage(b *apikey.Binding, f debitFilter, q PlaceQuery, limit in
 		// Only visible events count, or the end of a page would reveal the size of other customers' transactions.
 		events := visible.Receipt(b, done.Receipts[0]).Events
 		examined += len(events)
-		if slices.ContainsFunc(events, f.matches) {
+		matches, err := f.matches(state, events)
+		if err != nil {
+			return nil, err
+		}
+		if matches {
 			if err := page.add(b, &q, at, done, 0); err != nil {
 				return nil, err
 			}

@@ -309,7 +309,8 @@ var nativeDocs = map[string]methodDoc{
 			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",
 		params: []paramDoc{
 			{"address", schemaOf[crypto.Address](), "The debited account."},
-			{"asset", schemaOf[crypto.Address](), "The asset's address."},
+			{"asset", schemaOf[crypto.Address](), "The asset's address. A deposit asset also selects the others with the same reserve asset, " +
+				"so that a payer that has changed its bank still finds its payments."},
 			{"since", schemaNamed("UnixTime"), "The earliest block time, in Unix seconds. Defaults to 0."},
 			paramPage,
 			{"payees", schemaNamed("Payees"), "Return only the transactions in which the account transferred the asset to one of these 1 to 4096 addresses. " +

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"slices"
@@ -21,24 +22,55 @@ func appendDebitKeys(keys [][]byte, sender crypto.Address, events []ledger.Event
 }
 
 // DebitPlaces returns the positions that may have transferred q.Asset from q.Account, newest first: the transactions
-// that the account sent, and those of other senders that did so. Until the backfill ends, it returns the account's
-// whole history instead.
+// that the account sent, and those of other senders that did so. The zero address stands for any asset. Until the
+// backfill ends, it returns the account's whole history instead.
 func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
 	if !x.backfilled.Load() {
 		return x.storedPlaces(q)
 	}
 	defer x.watch(&err)
 	q = x.retained(q)
-	if places, err = x.placesUnder(key(spaceDebit, q.Account[:], q.Asset[:]), q); err != nil {
+	assets := []crypto.Address{*q.Asset}
+	if q.Asset.IsZero() {
+		if assets, err = x.debitedAssets(*q.Account); err != nil {
+			return nil, err
+		}
+	}
+	if places, err = x.sentPlaces(q); err != nil {
 		return nil, err
 	}
-	sent, err := x.sentPlaces(q)
-	if err != nil {
-		return nil, err
+	for _, asset := range assets {
+		debited, err := x.placesUnder(key(spaceDebit, q.Account[:], asset[:]), q)
+		if err != nil {
+			return nil, err
+		}
+		places = append(places, debited...)
 	}
-	places = append(places, sent...)
 	slices.SortFunc(places, func(a, b ledger.Place) int { return b.Compare(a) })
+	places = slices.Compact(places) // a transaction can debit several assets
 	return places[:min(len(places), q.Limit)], nil
+}
+
+// debitedAssets returns the assets that other senders have transferred from an account. It reads one key for each.
+func (x *Index) debitedAssets(account crypto.Address) (assets []crypto.Address, err error) {
+	const addressSize = len(account)
+	prefix := key(spaceDebit, account[:])
+	beyond := bytes.Repeat([]byte{0xff}, addressSize+positionSize+1) // sorts after the rest of any key
+	for start := prefix; ; {
+		var next []byte
+		for it := range scan(x.db.Iterator, start, slices.Concat(prefix, beyond), &err) {
+			next = slices.Clone(it.Key())
+			break
+		}
+		if next == nil {
+			return assets, err
+		}
+		if len(next) != len(prefix)+addressSize+positionSize {
+			return nil, errors.New("a debit key is damaged")
+		}
+		asset := crypto.Address(next[len(prefix):])
+		assets, start = append(assets, asset), slices.Concat(prefix, asset[:], beyond[addressSize:])
+	}
 }
 
 // sentPlaces returns, in no order, at least the newest q.Limit positions at which q.Account spent a nonce. Nonces are

@@ -105,6 +105,9 @@ func TestConvertedLegsAreDebitsButMovedReservesAreNot(t *testing.T) {
 		if got := debits("alice", c.banks.A); !slices.Contains(got, c.sent) || !slices.Contains(got, c.collected) {
 			t.Errorf("the payer's debits are %v, want %v and %v among them", got, c.sent, c.collected)
 		}
+		if got, want := debits("alice", crypto.Address{}), debits("alice", c.banks.A); !slices.Equal(got, want) {
+			t.Errorf("the payer's debits of any asset are %v, want %v", got, want)
+		}
 		if got := debits("bankA", c.banks.Reserve); len(got) != 0 {
 			t.Errorf("the bank's debits are %v", got)
 		}
