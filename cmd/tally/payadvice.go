@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/wallet/consequence"
 	"github.com/tallystick/tallystick/wallet/payrun"
 )
@@ -266,10 +267,15 @@ func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
 	} else if stopped != nil {
 		summary += ": " + stopped.Error()
 	}
+	code, hint := exitPending, again
 	if count[payrun.Failed] > 0 && count[payrun.Unknown] == 0 {
-		return exitError(exitRefused, errors.New(summary), "correct the cause and "+again)
+		code, hint = exitRefused, "correct the cause and "+again
 	}
-	return exitError(exitPending, errors.New(summary), again)
+	if row, is := errors.AsType[*payrun.RowError](stopped); is && row.Code == ledger.CodeBankCannotSettle {
+		return &failure{code: code, name: row.Code.String(), err: errors.New(summary),
+			hint: "ask the payer's bank when it can settle with other banks, for example after adding reserves; then " + again}
+	}
+	return exitError(code, errors.New(summary), hint)
 }
 
 // runFailure gives an error from opening or reviewing a run its exit code.

@@ -183,7 +183,8 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 func concernsPayee(code ledger.Code) bool {
 	switch code {
 	case ledger.CodeRecipientIsAsset, ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved,
-		ledger.CodeRecipientFrozen, ledger.CodeKeylessRecipient, ledger.CodeNewAccountLimit, ledger.CodeInvalidField, ledger.CodePayeeNotPermitted:
+		ledger.CodeRecipientFrozen, ledger.CodeKeylessRecipient, ledger.CodeNewAccountLimit, ledger.CodeInvalidField, ledger.CodePayeeNotPermitted,
+		ledger.CodeBankCannotReceive:
 		return true
 	}
 	return false

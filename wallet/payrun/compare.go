@@ -81,12 +81,8 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		var candidates []*candidate
 		older := referenceIndex{}
 		for _, s := range searches[i] {
-			if failure == nil {
-				failure = s.limit()
-			}
 			for _, part := range drafted[s.Payer] { // last, because the node has the exact time of a payment
-				s.addFromNode(part.origin, part.legs)
-				s.addOlderDraft(older, part, p.Payer)
+				failure = cmp.Or(failure, s.addFromNode(ctx, part.origin, part.legs), s.addOlderDraft(ctx, older, part, p.Payer))
 			}
 			for _, c := range s.candidates {
 				c.From, c.payer = p.Payer, s.Payer
@@ -96,21 +92,31 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		found = append(found, p.resemblances(candidates, older, o.Drafts)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
+	for _, s := range slices.Concat(searches...) { // a limit must not hide a failure, which a retry can overcome
+		if failure == nil {
+			failure = s.limit()
+		}
+	}
 	return found, failure
 }
 
 // addOlderDraft adds a draft's payments to older if it was paid before the period, as if payer had made them.
-func (s *search) addOlderDraft(older referenceIndex, part draftPart, payer crypto.Address) {
+func (s *search) addOlderDraft(ctx context.Context, older referenceIndex, part draftPart, payer crypto.Address) (failure error) {
 	if part.origin.pending() || int64(part.origin.time) >= s.review.Since.Unix() {
-		return
+		return nil
 	}
 	for _, leg := range part.legs {
 		c := &candidate{payment{Leg: leg}, part.origin}
+		if failure == nil {
+			c.Leg, failure = s.inRowAsset(ctx, leg)
+		}
+		c.otherBank = c.Asset != leg.Asset
 		if s.references().find(c.payment, anyAmount) != nil {
 			c.From, c.payer = payer, s.Payer
 			older.add(c)
 		}
 	}
+	return failure
 }
 
 // Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.

@@ -57,9 +57,7 @@ func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 	for _, since := range []uint64{0, last, last + 1} {
 		var want []crypto.Hash
 		for _, item := range history {
-			if item.BlockTime >= since && slices.ContainsFunc(transfersOf(item.Receipt), func(l ledger.Leg) bool {
-				return l.From == payer && l.Asset == usd.Address
-			}) {
+			if item.BlockTime >= since && slices.ContainsFunc(o.plan().debitsIn(item.Receipt), func(l ledger.Leg) bool { return l.Asset == usd.Address }) {
 				want = append(want, *item.Hash)
 			}
 		}

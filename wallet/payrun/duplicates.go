@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -45,6 +46,9 @@ type search struct {
 	withoutReference, identical func() map[ledger.Leg]bool
 	// references has the rows, and is also built on first use.
 	references func() referenceIndex
+	// assets are those of the plan, in order. reserveAssets caches the results of reserveAsset.
+	assets        []crypto.Address
+	reserveAssets map[crypto.Address]crypto.Address
 
 	journals   []journalFile
 	runs       []*otherRun
@@ -72,7 +76,10 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 	s := &search{Run: r, options: o, status: status, review: review, rows: len(rows),
 		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
 		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
-		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
+		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}, reserveAssets: map[crypto.Address]crypto.Address{}}
+	for _, total := range r.Totals(r.AllRows()) {
+		s.assets = append(s.assets, total.Asset.Address)
+	}
 	s.references = sync.OnceValue(func() referenceIndex {
 		index := make(referenceIndex, len(rows))
 		for _, row := range rows {
@@ -130,35 +137,50 @@ func (s *search) readCommitted(ctx context.Context) error {
 	return s.readDebits(ctx)
 }
 
-// add considers payments of one transaction. Each counts once, whichever sources report it. `reported` counts the legs
-// that the same source has reported before.
-func (s *search) add(o origin, reported map[txLeg]int, payments []payment) {
-	inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge()
+// resembles reports whether a row has the payee and asset of a leg, and also its amount or its reference.
+func (s *search) resembles(leg ledger.Leg) bool {
+	p := payment{Leg: leg}
+	return s.withoutReference()[p.withReference("")] || s.references().find(p, anyAmount) != nil
+}
+
+// add considers payments of one transaction. After an error, it still considers the others in their own assets.
+func (s *search) add(ctx context.Context, o origin, reported map[txLeg]int, payments []payment) (err error) {
 	for _, p := range payments {
-		resembles := s.withoutReference()[p.withReference("")] || s.references().find(p, anyAmount) != nil
-		if !resembles || o.hash != nil && s.own[*o.hash] {
-			continue
+		paidIn := p.Asset
+		if err == nil {
+			p.Leg, err = s.inRowAsset(ctx, p.Leg)
 		}
-		if o.run != nil && o.run.state != ended && s.identical()[normal(p.Leg)] {
-			o.run.overlaps = true
-		}
-		if !inPeriod {
-			continue
-		}
-		if o.hash != nil {
-			key := txLeg{*o.hash, normal(p.Leg)}
-			if reported[key]++; reported[key] <= s.counted[key] {
-				continue
-			}
-			s.counted[key]++
-		}
-		s.candidates = append(s.candidates, &candidate{payment: p, origin: o})
+		o.otherBank = p.Asset != paidIn
+		s.addPayment(o, reported, p)
 	}
+	return err
+}
+
+// addPayment counts a payment once, whichever sources report it. `reported` counts the legs that the same source has
+// reported before.
+func (s *search) addPayment(o origin, reported map[txLeg]int, p payment) {
+	if !s.resembles(p.Leg) || o.hash != nil && s.own[*o.hash] {
+		return
+	}
+	if o.run != nil && o.run.state != ended && s.identical()[normal(p.Leg)] {
+		o.run.overlaps = true
+	}
+	if inPeriod := o.pending() || int64(o.time) >= s.review.Since.Unix() || o.run.countsAtAnyAge(); !inPeriod {
+		return
+	}
+	if o.hash != nil {
+		key := txLeg{*o.hash, normal(p.Leg)}
+		if reported[key]++; reported[key] <= s.counted[key] {
+			return
+		}
+		s.counted[key]++
+	}
+	s.candidates = append(s.candidates, &candidate{payment: p, origin: o})
 }
 
 // addFromNode considers all the legs of a transaction.
-func (s *search) addFromNode(o origin, legs []ledger.Leg) {
-	s.add(o, map[txLeg]int{}, new(header).payments(nil, legs...))
+func (s *search) addFromNode(ctx context.Context, o origin, legs []ledger.Leg) error {
+	return s.add(ctx, o, map[txLeg]int{}, new(header).payments(nil, legs...))
 }
 
 // readJournals adds the payments of the payer's other runs on a network, whoever sent them. They cover blocks that the
@@ -197,17 +219,18 @@ func (s *search) readJournals(ctx context.Context, network *ledger.Network) erro
 func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	s.options.Progress("Checking for duplicates in earlier runs.")
 	reported := map[txLeg]int{}
+	var failure error // of the node, so it must not be reported as the journal's
 	read, err := readJournal(run.path, run.network, func(c *contents, e *entry, a *attempt) error {
 		switch s.classify(run, &c.header); {
 		case e.Status == Paid:
-			s.add(s.originOf(run, e), reported, c.payments(e.Rows, legsOf(&a.tx.Body)...))
+			failure = s.add(ctx, s.originOf(run, e), reported, c.payments(e.Rows, legsOf(&a.tx.Body)...))
 		case e.Status == Skipped && e.Leg != nil:
-			s.add(origin{hash: &e.Hash, time: e.Time, run: run}, reported, c.payments(e.Rows, *e.Leg))
+			failure = s.add(ctx, origin{hash: &e.Hash, time: e.Time, run: run}, reported, c.payments(e.Rows, *e.Leg))
 		}
-		return nil
+		return failure
 	})
 	if err != nil {
-		return err
+		return cmp.Or(failure, err)
 	}
 	s.classify(run, &read.header)
 	if draft := read.Draft; draft != nil && !s.replaces(run.network, draft) {
@@ -254,15 +277,21 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
 	case run.old && !run.countsAtAnyAge() && beyondHistory(o, err):
-		run.overlaps = run.overlaps || slices.ContainsFunc(payments, func(p payment) bool { return s.identical()[normal(p.Leg)] })
+		for _, p := range payments {
+			leg, err := s.inRowAsset(ctx, p.Leg)
+			if err != nil {
+				return err
+			}
+			run.overlaps = run.overlaps || s.identical()[normal(leg)]
+		}
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		if tx.Raw == nil && tx.Sender == s.Sender() && !beyondHistory(o, err) {
 			pending.nonce = &tx.Nonce
 		}
-		s.add(pending, map[txLeg]int{}, payments)
 		s.review.Unresolved++
+		return s.add(ctx, pending, map[txLeg]int{}, payments)
 	case o.Outcome == wire.OutcomePaid:
-		s.add(origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, run: run}, map[txLeg]int{}, payments)
+		return s.add(ctx, origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, run: run}, map[txLeg]int{}, payments)
 	}
 	return nil
 }
@@ -302,8 +331,11 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 			if err != nil && !pruned(err) {
 				return err
 			}
-			if found != nil && !s.knownBodies[found.BodyHash] { // nil if the node has dropped it since
-				s.addFromNode(origin{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx))
+			if found == nil || s.knownBodies[found.BodyHash] { // nil if the node has dropped it since
+				continue
+			}
+			if err := s.addFromNode(ctx, origin{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx)); err != nil {
+				return err
 			}
 		}
 		if pending.Next == nil {
@@ -313,21 +345,17 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 	}
 }
 
-// readDebits adds the payer's transfers of the rows' assets to their payees. The node must not filter by amount or
-// reference too, because a payment resembles a row even if one of those differs.
+// readDebits adds the payer's transfers of the rows' assets to their payees. For a deposit asset, the node includes those
+// in other banks' assets. The node must not filter by amount or reference too, because a payment resembles a row even if
+// one of those differs.
 func (s *search) readDebits(ctx context.Context) error {
-	since, searched := ledger.UnixTime(max(s.review.Since.Unix(), 0)), map[crypto.Address]bool{}
-	for i := range s.Rows {
-		asset := s.Rows[i].Asset.Address
-		if searched[asset] {
-			continue
-		}
-		searched[asset] = true
+	since := ledger.UnixTime(max(s.review.Since.Unix(), 0))
+	for _, asset := range s.assets {
 		payees := s.payeesOf(asset)
 		read := func(page wire.Page) (*wire.HistoryPage, error) {
 			return s.node.DebitsTo(ctx, s.Payer, asset, payees, since, page)
 		}
-		if err := s.readPages(ctx, read, func(leg ledger.Leg) bool { return leg.Asset != asset }); err != nil {
+		if err := s.readPages(ctx, read); err != nil {
 			return err
 		}
 	}
@@ -350,11 +378,11 @@ func (s *search) readHistory(ctx context.Context, account crypto.Address) error 
 	read := func(page wire.Page) (*wire.HistoryPage, error) {
 		return s.node.History(ctx, wire.Subject{Account: &account}, page)
 	}
-	return s.readPages(ctx, read, func(leg ledger.Leg) bool { return leg.From != s.Payer })
+	return s.readPages(ctx, read)
 }
 
-// readPages adds the transfers that are not skipped, back to the start of the period.
-func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.HistoryPage, error), skip func(ledger.Leg) bool) error {
+// readPages adds the payer's transfers, back to the start of the period.
+func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.HistoryPage, error)) error {
 	for page := (wire.Page{Limit: pageSize}); ; {
 		history, err := read(page)
 		if pruned(err) {
@@ -366,8 +394,11 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 			if int64(item.BlockTime) < s.review.Since.Unix() {
 				return nil
 			}
-			if item.Receipt != nil && (s.compared == nil || *s.compared != item.Receipt.BodyHash) {
-				s.addFromNode(origin{hash: item.Hash, time: item.BlockTime}, slices.DeleteFunc(transfersOf(item.Receipt), skip))
+			if item.Receipt == nil || s.compared != nil && *s.compared == item.Receipt.BodyHash {
+				continue
+			}
+			if err := s.addFromNode(ctx, origin{hash: item.Hash, time: item.BlockTime}, s.debitsIn(item.Receipt)); err != nil {
+				return err
 			}
 		}
 		if history.Next == nil {
@@ -381,10 +412,11 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 	}
 }
 
-func transfersOf(receipt *wire.Receipt) (legs []ledger.Leg) {
+// debitsIn returns the legs that a transaction has paid from the payer, whether or not they converted.
+func (p Plan) debitsIn(receipt *wire.Receipt) (legs []ledger.Leg) {
 	for _, e := range receipt.Events {
-		if e.Type == ledger.EventTransfer {
-			legs = append(legs, ledger.Leg{From: e.From, To: e.To, Asset: e.Asset, Amount: e.Amount, Reference: e.Reference})
+		if leg, ok := e.Leg(); ok && leg.From == p.Payer {
+			legs = append(legs, leg)
 		}
 	}
 	return legs

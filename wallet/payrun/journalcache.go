@@ -17,14 +17,14 @@ const (
 	cacheDirectory = "cache"
 	cacheSuffix    = ".fingerprints"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
-	cacheVersion    = "2 " + unicode.Version
+	cacheVersion    = "3 " + unicode.Version
 	fingerprintSize = 8
 	// maxCacheFileBytes holds four million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20
 )
 
-// fingerprint is a digest of a payment's payee and asset, and of one form of its reference. Payments of one invoice share a
-// fingerprint, whatever their amounts. If there is no reference, the amount takes its place.
+// fingerprint is a digest of a payment's payee, and of one form of its reference. Payments of one invoice share a
+// fingerprint, whatever their amounts and assets. If there is no reference, the amount takes its place.
 type fingerprint [fingerprintSize]byte
 
 // appendFingerprints appends the fingerprints of some legs.
@@ -34,9 +34,8 @@ func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 		if !hasReference(leg) {
 			forms = []string{"=" + leg.Amount.String()} // no form of a reference has punctuation
 		}
-		prefix := slices.Concat(leg.To[:], leg.Asset[:])
 		for _, form := range forms {
-			sum := sha256.Sum256(append(prefix, form...))
+			sum := sha256.Sum256(append(leg.To[:], form...))
 			list = append(list, fingerprint(sum[:]))
 		}
 	}

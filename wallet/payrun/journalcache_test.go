@@ -93,7 +93,7 @@ func TestJournalCacheIsDisposable(t *testing.T) {
 
 func TestFingerprintsDoNotChangeWithinACacheVersion(t *testing.T) {
 	leg := ledger.Leg{To: supplier, Asset: crypto.Address{1}, Amount: ledger.NewAmount(5), Reference: "Ré-007/1"}
-	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[e2cd9764b82d6d28 1d3702cadb4ebe8f]" {
+	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[656ae842f152b848 5bf7013e8e3243ec]" {
 		t.Errorf("got %s: change cacheVersion, and then this test", got)
 	}
 }

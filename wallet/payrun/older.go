@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -77,7 +78,7 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	read, all, err := o.parse(file)
+	read, all, err := o.parse(ctx, file)
 	if err != nil {
 		return err
 	}
@@ -97,24 +98,25 @@ func (o *olderSearch) read(ctx context.Context, file journalFile) error {
 }
 
 // parse adds a journal's paid and skipped rows. It returns the fingerprints of all that any search could find in it.
-func (o *olderSearch) parse(file journalFile) (read *contents, all []fingerprint, err error) {
+func (o *olderSearch) parse(ctx context.Context, file journalFile) (read *contents, all []fingerprint, err error) {
 	o.options.Progress("Checking for payments from before the duplicate period.")
+	var failure error // of the node, so it must not be reported as the journal's
 	read, err = readJournal(file.path, file.network, func(c *contents, e *entry, a *attempt) error {
 		switch {
 		case e.Status == Unknown:
 			all = appendFingerprints(all, referenced(&a.tx.Body)...)
 		case e.Status == Paid:
-			o.addPaid(c.Started, e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
+			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
 		case e.Status == Skipped && e.Leg != nil:
 			all = appendFingerprints(all, *e.Leg)
-			o.addPaid(c.Started, e.Hash, e.Time, *e.Leg)
+			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, *e.Leg)
 		}
-		return nil
+		return failure
 	})
 	if err == nil && read.Draft != nil {
 		all = appendFingerprints(all, referenced(read.Draft)...)
 	}
-	return read, all, err
+	return read, all, cmp.Or(failure, err)
 }
 
 // referenced returns the legs of a transaction that have a reference.
@@ -141,28 +143,52 @@ func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, s
 	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 		return err
 	case err != nil || outcome.Outcome == wire.OutcomeUnknown && outcome.Reason != wire.ReasonOpen:
-		ofThisFile := slices.ContainsFunc(referenced(&tx.Body), func(leg ledger.Leg) bool { return o.identical()[normal(leg)] })
-		for _, leg := range legs {
-			if hasReference(leg) || ofThisFile {
-				o.collect(&candidate{payment{Leg: leg}, origin{undated: true, started: started}})
-			}
-		}
+		return o.addUndated(ctx, started, &tx.Body, legs)
 	case outcome.Outcome == wire.OutcomePaid:
-		o.addPaid(started, outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
+		return o.addPaid(ctx, started, outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
+	}
+	return nil
+}
+
+// addUndated adds the given legs of a transaction whose outcome the node cannot tell.
+func (o *olderSearch) addUndated(ctx context.Context, started time.Time, body *ledger.Body, legs []ledger.Leg) error {
+	ofThisFile := false
+	for _, signed := range referenced(body) {
+		leg, err := o.inRowAsset(ctx, signed)
+		if err != nil {
+			return err
+		}
+		ofThisFile = ofThisFile || o.identical()[normal(leg)]
+	}
+	for _, signed := range legs {
+		leg, err := o.inRowAsset(ctx, signed)
+		if err != nil {
+			return err
+		}
+		if hasReference(leg) || ofThisFile {
+			o.collect(&candidate{payment{Leg: leg}, origin{undated: true, started: started, otherBank: leg != signed}})
+		}
 	}
 	return nil
 }
 
 // addPaid ignores the payments that the duplicate check has counted, because those account for other rows.
-func (o *olderSearch) addPaid(started time.Time, hash crypto.Hash, blockTime uint64, legs ...ledger.Leg) {
+func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypto.Hash, blockTime uint64, legs ...ledger.Leg) error {
 	if int64(blockTime) >= o.review.Since.Unix() || o.own[hash] {
-		return
+		return nil
 	}
-	for _, leg := range legs {
-		if o.counted[txLeg{hash, normal(leg)}] > 0 || !o.wants(leg) {
+	for _, paid := range legs {
+		if !o.wants(paid) {
 			continue
 		}
-		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime, started: started}})
+		leg, err := o.inRowAsset(ctx, paid)
+		if err != nil {
+			return err
+		}
+		if o.counted[txLeg{hash, normal(leg)}] > 0 {
+			continue
+		}
+		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime, started: started, otherBank: leg != paid}})
 		key := searchKey(leg)
 		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
 		// not, because 1-12 and 11-2 have one.
@@ -171,6 +197,7 @@ func (o *olderSearch) addPaid(started time.Time, hash crypto.Hash, blockTime uin
 		}
 		delete(o.waiting, key)
 	}
+	return nil
 }
 
 func (o *olderSearch) collect(c *candidate) {

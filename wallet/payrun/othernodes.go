@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -69,6 +70,7 @@ func repeatOn(node Node, searches []*search) (others []*otherSearch) {
 			o := &otherSearch{search: *s, original: s}
 			o.Run, o.review = &Run{Plan: s.Plan, node: node}, new(*s.review)
 			o.counted, o.candidates, o.options.Progress = map[txLeg]int{}, nil, func(string) {}
+			o.reserveAssets = maps.Clone(s.reserveAssets)
 			others = append(others, o)
 		}
 	}
@@ -112,7 +114,7 @@ func (o *otherSearch) read(ctx context.Context) bool {
 func (o *otherSearch) merge() {
 	s, reported := o.original, map[txLeg]int{}
 	for _, c := range o.candidates {
-		s.add(c.origin, reported, []payment{c.payment})
+		s.addPayment(c.origin, reported, c.payment)
 	}
 	if o.coveredFrom < s.coveredFrom && s.coveredFrom <= o.end {
 		s.review.Pruned, s.review.RetainedSince, s.coveredFrom = o.review.Pruned, o.review.RetainedSince, o.coveredFrom

@@ -45,6 +45,7 @@ type origin struct {
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
 	started    time.Time      // of the journal in which an olderSearch found the payment
+	otherBank  bool           // the payment was in another deposit asset than the candidate's leg; see inRowAsset
 }
 
 func (o origin) pending() bool { return o.time == 0 }
@@ -53,6 +54,13 @@ func (o origin) unfinished() bool { return o.run != nil && o.run.state == unfini
 
 // String completes a sentence whose subject is the payment.
 func (o origin) String() string {
+	if o.otherBank {
+		return o.when() + ", in another bank's deposit asset"
+	}
+	return o.when()
+}
+
+func (o origin) when() string {
 	switch {
 	case o.undated:
 		return "may have been made before the duplicate period"

@@ -45,6 +45,14 @@ type PayOptions struct {
 	Progress func(rows int)
 }
 
+// RowError means that Pay stopped at a transaction that was not paid.
+type RowError struct {
+	Code    ledger.Code // the ledger's reason, or ledger.Applied if there is none
+	message string
+}
+
+func (e *RowError) Error() string { return e.message }
+
 // Pay resends the unresolved transactions and pays the remaining rows. Review must have succeeded.
 //
 // Pay stops signing at the first row that is not paid, or when ctx ends. It then waits for the transactions in
@@ -236,11 +244,11 @@ func (s *sender) handle(e ending) {
 	} else if s.record(&entry{Status: Failed, Rows: e.rows, Hash: e.tx.Hash, Reason: cause.Message}); s.retry(e.rows, cause.LedgerCode) {
 		return
 	}
-	if s.Atomic {
-		s.stopped = cmp.Or(s.stopped, errors.New(cause.Message))
-	} else {
-		s.stopped = cmp.Or(s.stopped, fmt.Errorf("line %d: %s", s.Rows[e.rows[0]].Line, cause.Message))
+	stop := &RowError{Code: cause.LedgerCode, message: cause.Message}
+	if !s.Atomic {
+		stop.message = fmt.Sprintf("line %d: %s", s.Rows[e.rows[0]].Line, cause.Message)
 	}
+	s.stopped = cmp.Or[error](s.stopped, stop)
 }
 
 // retry queues rows again if their transaction failed only because it lost its nonce or expired.

@@ -43,6 +43,8 @@ type Node interface {
 	Network() *ledger.Network
 	Status(context.Context) (*wire.Status, error)
 	NextNonce(context.Context, crypto.Address) (ledger.Nonce, error)
+	Asset(ctx context.Context, addressOrSymbol string) (*wire.Asset, error)
+	DepositAsset(context.Context, crypto.Address) (*wire.Deposit, error)
 	Balance(ctx context.Context, account, asset crypto.Address, height *ledger.Height) (*wire.Balance, error)
 	Holder(ctx context.Context, asset, account crypto.Address) (*wire.Holder, error)
 	Allowance(context.Context, ledger.AllowanceID) (*wire.Allowance, error)

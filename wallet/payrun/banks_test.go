@@ -1,0 +1,154 @@
+package payrun
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/node/setup/layout"
+	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payfile"
+)
+
+// bank is a deposit asset whose reserve asset is USD, with one customer that has chosen it.
+type bank struct {
+	issuer, customer client.Signer
+	asset            payfile.Asset
+}
+
+func apply(op ledger.Operation, signers ...client.Signer) *wire.Receipt {
+	return must(devnetNode.Pay(context.Background(), signers[0].Address(), op, client.PayOptions{}, signers...))
+}
+
+// newBank founds a bank at which the office also has 100 cents.
+func (o *office) newBank(reserve uint64) *bank {
+	admin := client.NewLocalSigner(layout.DeriveKeys(layout.FirstAdmin, 1)[0])
+	b := &bank{issuer: client.NewLocalSigner(must(crypto.GenerateKey())), customer: client.NewLocalSigner(must(crypto.GenerateKey()))}
+	issuer := b.issuer.Address()
+	b.asset.Symbol = fmt.Sprintf("D%X", issuer[:3])
+	apply(&ledger.AdmitAccount{Account: issuer}, admin)
+	apply(&ledger.AdmitAccount{Account: b.customer.Address()}, admin)
+	transfer(treasury, issuer, reserve, "")
+	create := &ledger.CreateDeposit{Symbol: b.asset.Symbol, Name: "Deposit", ReserveAsset: usd.Address, Member: admin.Address()}
+	b.asset.Address = apply(create, b.issuer, admin).Events[0].Asset
+	apply(&ledger.ApproveHolder{Asset: b.asset.Address, Account: b.customer.Address()}, b.issuer)
+	apply(&ledger.ChooseDeposit{Asset: b.asset.Address}, b.customer)
+	apply(&ledger.ApproveHolder{Asset: b.asset.Address, Account: o.signer.Address()}, b.issuer)
+	apply(&ledger.Issue{Asset: b.asset.Address, To: o.signer.Address(), Amount: ledger.NewAmount(100)}, b.issuer)
+	return b
+}
+
+// planAcross returns a plan that pays a customer of one bank in the asset of another.
+func (o *office) planAcross(from, to *bank, references ...string) Plan {
+	p := o.plan(references...)
+	for i := range p.Rows {
+		p.Rows[i].Asset, p.Rows[i].To = from.asset, to.customer.Address()
+	}
+	return p
+}
+
+func (o *office) wantCredited(b *bank, want uint64) {
+	o.t.Helper()
+	if got := must(o.Balance(o.t.Context(), b.customer.Address(), b.asset.Address, nil)).Available; got != ledger.NewAmount(want) {
+		o.t.Fatalf("the payee has %s, want %d", got, want)
+	}
+}
+
+func TestConvertedPaymentsAreDuplicatesInTheAssetOfAnyBank(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(100)
+	o.pay(o.planAcross(a, b, "INV-1", "INV-2"), Stop, map[Status]int{Paid: 2})
+	journals := o.dir
+	for source, prepare := range map[string]func(){
+		"both":     func() { o.dir, o.prunedAt = journals, 0 },
+		"history":  func() { o.dir, o.prunedAt = t.TempDir(), 0 },
+		"journals": func() { o.dir, o.prunedAt = journals, 1 },
+	} {
+		prepare()
+		for _, from := range []*bank{a, b} {
+			run, review := o.review(o.planAcross(from, b, "INV-1", "INV-1", "inv 2", "INV-3"), Stop)
+			run.Close()
+			if reason := run.Results[0].Reason; review.Matches != 2 || strings.Contains(reason, "another bank") != (from == b) {
+				t.Errorf("%s: %d rows match, want 2: %+v", source, review.Matches, run.Results)
+			}
+		}
+		inReserveAsset := o.planAcross(a, b, "INV-1")
+		inReserveAsset.Rows[0].Asset = usd
+		o.wantMatches(inReserveAsset, 0)
+	}
+
+	o.dir, o.prunedAt = journals, 0
+	mixed := o.planAcross(b, b, "INV-1", "INV-2", "INV-3")
+	mixed.Rows[1].Asset = a.asset
+	o.pay(mixed, Skip, map[Status]int{Skipped: 2, Paid: 1})
+	o.wantCredited(b, 3)
+
+	draft := o.planAcross(a, b, "INV-4")
+	entered := o.planAcross(b, b, "INV-1", "INV-4")
+	found, err := Compare(t.Context(), o, &ledger.Body{Sender: entered.Payer, Op: entered.Transfer(entered.AllRows())}, CompareOptions{
+		Period: time.Hour, Checks: func(crypto.Address) bool { return true },
+		Drafts: []Draft{{ID: crypto.Hash{1}, Body: &ledger.Body{Sender: draft.Payer, Op: draft.Transfer(draft.AllRows())}}},
+	})
+	if err != nil || len(found) != 2 || !found[0].Duplicate || !found[1].Duplicate {
+		t.Errorf("a draft resembles %+v, %v", found, err)
+	}
+
+	blind := must(Open(withoutDeposits{o}, o.dir, o.planAcross(a, b, "INV-3")))
+	_, err = blind.Review(t.Context(), ReviewOptions{Period: time.Hour, Progress: func(string) {}})
+	blind.Close()
+	if _, blamesJournal := errors.AsType[*JournalError](err); !errors.Is(err, errLost) || blamesJournal {
+		t.Errorf("without the reserve assets, the review returns %v", err)
+	}
+
+	o.age()
+	for range 2 { // without and with the cache
+		o.wantReused(o.planAcross(a, b, "INV-3", "INV-4"), ReviewOptions{Period: time.Hour}, 0)
+	}
+}
+
+// withoutDeposits is a node that does not answer ledger_getDeposit.
+type withoutDeposits struct{ *office }
+
+func (withoutDeposits) DepositAsset(context.Context, crypto.Address) (*wire.Deposit, error) {
+	return nil, errLost
+}
+
+func TestRunStopsWhenTheReserveRunsOutAndResumes(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(5), o.newBank(1)
+	plan := o.planAcross(a, b, numbered(30)...)
+	run, review := o.review(plan, Stop)
+	stopped := run.Pay(t.Context(), o.options())
+	run.Close()
+	if row, is := errors.AsType[*RowError](stopped); !review.OK() || !is || row.Code != ledger.CodeBankCannotSettle || run.Count()[Unsent] == 0 {
+		t.Fatalf("the run stopped with %v, and its rows are %v: %+v", stopped, run.Count(), review.Check)
+	}
+	o.wantCredited(b, 5)
+
+	run, review = o.review(plan, Stop)
+	run.Close()
+	if len(review.BadRows) > 0 || len(review.Problems) != 1 || !strings.Contains(review.Problems[0], "cannot settle") {
+		t.Fatalf("without reserves, the check reports %+v", review.Check)
+	}
+	transfer(treasury, a.issuer.Address(), 100, "")
+	o.pay(plan, Stop, map[Status]int{Paid: 30})
+	o.wantCredited(b, 30)
+}
+
+func TestCheckNamesTheRowsWhoseBankCannotReceive(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(1)
+	plan := o.planAcross(a, a, "INV-1", "INV-2", "INV-3")
+	plan.Rows[1].To = b.customer.Address()
+	apply(&ledger.PauseAsset{Asset: b.asset.Address}, b.issuer)
+	check := must(CheckRows(t.Context(), o, plan, plan.AllRows(), func(string) {}))
+	if len(check.Problems) > 0 || len(check.BadRows) != 1 || !strings.Contains(check.BadRows[1], "recipient's bank") {
+		t.Errorf("got %+v", check)
+	}
+}
