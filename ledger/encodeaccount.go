@@ -19,3 +19,13 @@ func EncodeBalance(b *Balance) []byte {
 	}
 	return encode(0, nil, func(w *encoder) { writeBalance(w, b) })
 }
+
+// EncodeAsset is the inverse of DecodeAsset.
+func EncodeAsset(a *Asset) []byte {
+	return encode(0, nil, func(w *encoder) { writeRecord(w, a) })
+}
+
+// EncodeDeposit is the inverse of DecodeDeposit.
+func EncodeDeposit(d *Deposit) []byte {
+	return encode(0, nil, func(w *encoder) { writeRecord(w, d) })
+}

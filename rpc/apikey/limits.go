@@ -16,7 +16,7 @@ import (
 // belongs to a key without a list, which can submit every operation; but see Key.WithDefaults.
 type Operations uint64
 
-// CustomerOperations let a key pay, hold funds, grant and use allowances, and change its accounts' signing keys.
+// CustomerOperations let a key pay, hold funds, grant and use allowances, and change its accounts' signing keys and banks.
 var CustomerOperations = operations.Names(operations.Customer)
 
 // ParseOperations parses operation names. It requires at least one.

@@ -81,12 +81,9 @@ func (a *API) simulateAllowanceCall(c *Call, height ledger.Height, op ledger.Ope
 // simulateSigned returns the mempool's verdict on a body that only the sender's own key signs. For a bound key, it
 // reveals no more than ledger_simulate.
 func (a *API) simulateSigned(c *Call, state ledger.Reader, time ledger.UnixTime, body *ledger.Body) (ledger.Code, error) {
-	state, err := native.StateFor(c.binding, state, body)
+	state, err := c.stateFor(state, body)
 	if err != nil {
 		return 0, err
-	}
-	if state == nil {
-		return 0, jsonrpc.KindBound.Plain()
 	}
 	result, err := ledger.SimulateBody(a.node.Network(), time, state, body, []crypto.Address{body.Sender})
 	if err != nil || result.Code != ledger.Applied {

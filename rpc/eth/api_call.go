@@ -63,6 +63,9 @@ func (a *API) callToken(token *erc20, c *Call, height ledger.Height) ([]byte, er
 	if err := a.checkSupported(c.Data); err != nil {
 		return nil, err
 	}
+	if err := checkSupplyVisible(c, token); err != nil {
+		return nil, err
+	}
 	answer, reason, reads, err := Read(token, c.Data)
 	switch {
 	case err != nil:
@@ -184,11 +187,14 @@ func (a *API) simulateTransfer(c *Call, height ledger.Height) error {
 	if err != nil {
 		return err
 	}
+	body := ledger.Body{Sender: leg.From, Nonce: nonces.Next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
+	if state, err = c.stateFor(state, &body); err != nil {
+		return err
+	}
 	var result ledger.TxResult
 	if len(c.Data) > 0 {
 		result, err = ledger.SimulateCall(net, time, state, nonces.Next, leg)
 	} else {
-		body := ledger.Body{Sender: leg.From, Nonce: nonces.Next, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}
 		// An Ethereum envelope has one signature: that of the sender's own key.
 		result, err = ledger.SimulateBody(net, time, state, &body, []crypto.Address{leg.From})
 	}

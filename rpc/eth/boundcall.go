@@ -1,6 +1,7 @@
 package eth
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -53,6 +56,23 @@ func accountsRead(data []byte) (accounts []crypto.Address) {
 		accounts = append(accounts, crypto.Address(args[32*i+12:]))
 	}
 	return accounts
+}
+
+// checkSupplyVisible denies a call of totalSupply if the caller's key may not see the token's supply.
+func checkSupplyVisible(c *Call, token *erc20) error {
+	if bytes.HasPrefix(c.Data, selectorTotalSupply[:]) && !visible.Supply(c.binding, token.Issuer, token.Flags) {
+		return jsonrpc.KindUnavailableToBound.With("the API key cannot see the supply of a deposit asset, because it is not bound to the issuer")
+	}
+	return nil
+}
+
+// stateFor returns the state on which the caller's key may simulate a body, or an error if it may not.
+func (c *Call) stateFor(state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
+	state, err := native.StateFor(c.binding, state, body)
+	if err == nil && state == nil {
+		err = jsonrpc.KindBound.Plain()
+	}
+	return state, err
 }
 
 // sendOwnTransaction is sendRawTransaction for a bound key. Only the sender is told that a transaction is already

@@ -136,15 +136,24 @@ func excerpt(net *ledger.Network, r *wire.Receipt) *fields {
 	}
 	underAllowance := r.Kind == ledger.KindTransferFrom.String() // a token call, even for the settlement asset
 	i := slices.IndexFunc(r.Events, func(e wire.Event) bool {
-		return e.Type == ledger.EventTransfer && (e.From == r.Sender || underAllowance)
+		leg, ok := e.Leg()
+		return ok && (leg.From == r.Sender || underAllowance)
 	})
-	if i < 0 || countLogs(r.Events) > 1 {
+	if i < 0 || countLogs(r.Events) > logsOfPayment(r.Events[i].Type) {
 		return f
 	}
 	if e := &r.Events[i]; e.Asset == net.Settlement && !underAllowance {
-		f.to, f.value = addressOf(e.To), Wei(net, e.Amount)
+		f.to, f.value = addressOf(e.Payee()), Wei(net, e.Amount)
 	} else {
 		f.to = addressOf(e.Asset)
 	}
 	return f
+}
+
+// logsOfPayment returns the number of logs of a payment whose first event has the type.
+func logsOfPayment(first ledger.EventType) uint32 {
+	if first.Converts() {
+		return 3 // a burn, the issuers' transfer and a mint
+	}
+	return 1
 }

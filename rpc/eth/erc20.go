@@ -30,6 +30,7 @@ var (
 	selectorTransfer     = selectorOf("transfer(address,uint256)")
 	selectorApprove      = selectorOf("approve(address,uint256)")
 	selectorTransferFrom = selectorOf("transferFrom(address,address,uint256)")
+	selectorTotalSupply  = selectorOf("totalSupply()")
 	selectorError        = selectorOf("Error(string)")
 )
 

@@ -17,7 +17,7 @@ import (
 )
 
 // The files bound*.go contain the handlers for API keys that are bound to accounts. This file has the handlers
-// that read accounts, holds, blocks and lists.
+// that read accounts, assets, holds, blocks and lists.
 
 // takeOwnAccount takes an address, and denies the call unless the address is one of the key's accounts.
 func takeOwnAccount(req *jsonrpc.Request) crypto.Address {
@@ -61,6 +61,32 @@ func ownHold(b *apikey.Binding, state ledger.Reader, id crypto.Address) (*ledger
 		return nil, err
 	}
 	return &hold, nil
+}
+
+func (a *API) boundAsset(_ context.Context, req *jsonrpc.Request, name assetName) (*wire.ShownAsset, error) {
+	asset, err := a.getAsset(name)
+	if err != nil || asset == nil {
+		return nil, err
+	}
+	return new(visible.Asset(req.Binding(), *asset)), nil
+}
+
+// shownAssetPage is a wire.AssetPage whose items may be partial.
+type shownAssetPage struct {
+	Items []wire.ShownAsset `json:"items"`
+	Next  *string           `json:"next"`
+}
+
+func (a *API) boundAssets(_ context.Context, req *jsonrpc.Request, p page[crypto.Address]) (*shownAssetPage, error) {
+	all, err := a.listAssets(p)
+	if err != nil {
+		return nil, err
+	}
+	out := &shownAssetPage{make([]wire.ShownAsset, len(all.Items)), all.Next}
+	for i, asset := range all.Items {
+		out.Items[i] = visible.Asset(req.Binding(), asset)
+	}
+	return out, nil
 }
 
 // boundHistory serves the history of the key's accounts and holds. The histories of assets and references are

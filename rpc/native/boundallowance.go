@@ -67,7 +67,7 @@ func (m *maskedState) showOwnersAble(b *apikey.Binding, body *ledger.Body) error
 		if record == nil || b.Allows(use.Owner) {
 			continue
 		}
-		err = m.unfreeze(use.Owner, use.Asset)
+		err = m.unfreezePayer(use.Owner, use.Asset, use.Payee)
 		if err == nil && use.Purpose == ledger.PurposePay {
 			err = funds.add(&use)
 		}
@@ -76,6 +76,45 @@ func (m *maskedState) showOwnersAble(b *apikey.Binding, body *ledger.Body) error
 		}
 	}
 	return nil
+}
+
+// maskDelegated hides the issuer's status, and what the issuer has recorded about another customer, from a spender
+// that sends the issuer's own operation. The ledger reads only the spender's own allowances.
+func (m *maskedState) maskDelegated(b *apikey.Binding, op ledger.Operation, use ledger.AllowanceUse) error {
+	if !b.Allows(use.Owner) {
+		m.showActive(use.Owner)
+	}
+	if b.Allows(use.Payee) { // as always in a redemption, which the holder authorises
+		return nil
+	}
+	m.showActive(use.Payee)
+	return m.showChangeable(op, use)
+}
+
+// showActive shows an account as existing and active, with no member that could be suspended.
+func (m *maskedState) showActive(address crypto.Address) {
+	m.replaced[string(ledger.KeyAccount(address))] = ledger.EncodeAccount(&ledger.Account{Status: ledger.StatusActive})
+}
+
+// showChangeable shows the affected holder's record as one that the operation would change.
+func (m *maskedState) showChangeable(op ledger.Operation, use ledger.AllowanceUse) (err error) {
+	holder := ledger.Holder{Approved: true}
+	switch o := op.(type) {
+	case *ledger.ApproveHolder:
+		holder = ledger.Holder{Frozen: true} // not approved, and not zero, which has no encoding
+	case *ledger.UnfreezeHolder:
+		holder.Frozen = true
+	case *ledger.FreezeBalance:
+		// The frozen amount decides which allowance is charged, so the real one could be found by bisection. Assume
+		// that the operation raises it if the spender may do that.
+		var mayRaise []byte
+		use.Purpose = ledger.PurposeFreeze
+		if mayRaise, err = m.Get(ledger.KeyAllowance(use.AllowanceID)); mayRaise == nil || o.Amount.IsZero() {
+			holder.FrozenAmount = ledger.MaxAmount
+		}
+	}
+	m.replaced[string(ledger.KeyHolder(use.Asset, use.Payee))] = ledger.EncodeHolder(&holder)
+	return err
 }
 
 // imaginaryFunds replaces each owner's balance with the sum of its legs.

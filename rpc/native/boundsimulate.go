@@ -12,9 +12,9 @@ import (
 )
 
 // StateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
-// accounts, holds and allowances, on public data such as assets, and on whether the payees can receive. If that
-// cannot be ensured, or the operation is neither listed here nor Simulated, StateFor returns nil. An unbound key gets
-// the real state.
+// accounts, holds and allowances, on public data such as assets, and on whether and where payees receive. If that
+// cannot be ensured, or the operation is not delegated, Simulated or listed here, StateFor returns nil. An unbound key
+// gets the real state.
 func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
 	if b == nil {
 		return state, nil
@@ -22,10 +22,15 @@ func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger
 	if !ownsAll(b, body.Authorisers()) {
 		return nil, nil
 	}
-	if operations.Has(body.Op.Kind(), operations.Simulated) {
-		return state, nil
+	masked := &maskedState{solventBanks{state, b}, map[string][]byte{}}
+	switch use, delegated, err := ledger.ReadDelegatedUse(state, body); {
+	case err != nil:
+		return nil, err
+	case delegated:
+		return masked, masked.maskDelegated(b, body.Op, use)
+	case operations.Has(body.Op.Kind(), operations.Simulated):
+		return masked, nil
 	}
-	masked := &maskedState{state, map[string][]byte{}}
 	if spender, grants := spenderOf(body.Op); grants {
 		return masked, masked.hideInactive(b, spender)
 	}
@@ -70,9 +75,25 @@ func (m *maskedState) maskHold(b *apikey.Binding, id crypto.Address) error {
 	if hold == nil {
 		m.replaced[string(ledger.KeyHold(id))] = nil
 	} else if !b.Allows(hold.From) {
-		err = m.unfreeze(hold.From, hold.Asset)
+		err = m.unfreezePayer(hold.From, hold.Asset, hold.To)
 	}
 	return err
+}
+
+// unfreezePayer is like unfreeze, but also hides a freeze by the payee's bank.
+func (m *maskedState) unfreezePayer(payer, asset, payee crypto.Address) error {
+	deposit, isDeposit, err := ledger.ReadDeposit(m, asset)
+	if err != nil {
+		return err
+	}
+	if isDeposit {
+		target, err := ledger.ReadChoice(m, payee, deposit.ReserveAsset)
+		if err != nil {
+			return err
+		}
+		m.replaced[string(ledger.KeyHolder(target, payer))] = ledger.EncodeHolder(&ledger.Holder{Approved: true})
+	}
+	return m.unfreeze(payer, asset)
 }
 
 // unfreeze shows an existing account as active and approved, with no member that could be suspended and no freeze.
@@ -110,20 +131,30 @@ type ownHoldsOnly struct {
 }
 
 func (s ownHoldsOnly) Get(key []byte) ([]byte, error) {
-	if at := len(key) - len(crypto.Address{}); at > 0 && bytes.Equal(key, ledger.KeyHold(crypto.Address(key[at:]))) {
-		if hold, err := ownHold(s.binding, s.Reader, crypto.Address(key[at:])); hold == nil {
+	if id, ok := addressIn(key, ledger.KeyHold); ok {
+		if hold, err := ownHold(s.binding, s.Reader, id); hold == nil {
 			return nil, err
 		}
 	}
 	return s.Reader.Get(key)
 }
 
+// addressIn returns the address for which keyOf returns the key. keyOf must end its result with the address.
+func addressIn(key []byte, keyOf func(crypto.Address) []byte) (address crypto.Address, ok bool) {
+	if len(key) < crypto.AddressSize {
+		return address, false
+	}
+	address = crypto.Address(key[len(key)-crypto.AddressSize:])
+	return address, bytes.Equal(key, keyOf(address))
+}
+
 // PayeeRefusal returns the error that a bound key gets if code says why a payee cannot receive funds or a
 // spender cannot receive an allowance, and nil for any other code. The error is the same whether the account is
-// missing, closed, frozen or not approved.
+// missing, closed, frozen or not approved, or its bank cannot receive.
 func PayeeRefusal(code ledger.Code, at ledger.Location) *jsonrpc.Error {
 	switch code {
-	case ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved, ledger.CodeRecipientFrozen:
+	case ledger.CodeRecipientNotAdmitted, ledger.CodeRecipientInactive, ledger.CodeRecipientNotApproved, ledger.CodeRecipientFrozen,
+		ledger.CodeBankCannotReceive:
 		e := RefusalAt(ledger.CodeRecipientInactive, at)
 		e.Message = "the recipient cannot receive this asset: check the address, or ask the recipient"
 		if place := at.String(); place != "" {

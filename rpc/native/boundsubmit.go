@@ -39,7 +39,7 @@ func (a *API) boundOffer(ctx context.Context, b *apikey.Binding, tx *ledger.Tx) 
 	if conflict, err := a.nonceConflict(tx); conflict.HolderHash != nil || err != nil {
 		return conflict, err
 	}
-	return a.explainRefusal(b, tx)
+	return a.explainRefusal(b, tx, v.Code)
 }
 
 // nonceConflict returns the verdict duplicateNonce if a pending transaction has tx's nonce, and otherwise the zero
@@ -59,8 +59,8 @@ func (a *API) nonceConflict(tx *ledger.Tx) (Verdict, error) {
 }
 
 // explainRefusal returns the reason why the ledger would refuse the key's own transaction, if the key could also
-// learn that reason from a simulation.
-func (a *API) explainRefusal(b *apikey.Binding, tx *ledger.Tx) (Verdict, error) {
+// learn that reason from a simulation, or if only a bank's reserve is lacking. `refusal` is the mempool's code.
+func (a *API) explainRefusal(b *apikey.Binding, tx *ledger.Tx, refusal ledger.Code) (Verdict, error) {
 	state, time, err := a.node.StateAt(a.node.Height())
 	if err == nil {
 		state, err = StateFor(b, state, &tx.Body)
@@ -69,6 +69,10 @@ func (a *API) explainRefusal(b *apikey.Binding, tx *ledger.Tx) (Verdict, error) 
 		return Verdict{}, cmp.Or[error](err, jsonrpc.KindWithheld.Plain())
 	}
 	result, at, err := a.dryRun(b, state, time, &tx.Body)
+	// The failing leg would reveal the reserve's size. Under an allowance, the code would reveal that the owner can pay.
+	if err == nil && result.Code == ledger.Applied && refusal == ledger.CodeBankCannotSettle && tx.AllowanceUses() == nil {
+		return Verdict{Hash: tx.Hash, Code: refusal}, nil
+	}
 	if err != nil || !isRefusal(result.Code) {
 		return Verdict{}, cmp.Or[error](err, jsonrpc.KindWithheld.Plain())
 	}

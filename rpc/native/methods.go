@@ -116,11 +116,11 @@ func (a *API) Methods() []*jsonrpc.Method {
 		}, {
 			Name: "ledger_getAsset", Handle: jsonrpc.Answer1(takeAsset, a.getAsset),
 			Params: []jsonrpc.Param{jsonrpc.Required("asset", formAsset)},
-			Bound:  jsonrpc.Allow,
+			Bound:  jsonrpc.Filter(jsonrpc.With1(takeAsset, a.boundAsset)),
 		}, {
 			Name: "ledger_listAssets", Handle: jsonrpc.Answer1(takeAddressPage, a.listAssets),
 			Params: []jsonrpc.Param{paramPage},
-			Bound:  jsonrpc.Allow,
+			Bound:  jsonrpc.Filter(jsonrpc.With1(takeAddressPage, a.boundAssets)),
 		},
 
 		// Account keys, holds and issuer controls.

@@ -132,6 +132,9 @@ func (g *schemas) component(name string, t reflect.Type) schema {
 	return g.ref(name, func(g *schemas) schema { return g.structure(name, t) })
 }
 
+// hiddenFields are omitted from a partial result, although their tags do not say so; see wire.ShownAsset.
+var hiddenFields = map[string]bool{"Asset.supply": true, "Asset.holds": true}
+
 // structure returns the schema of a struct.
 func (g *schemas) structure(name string, t reflect.Type) schema {
 	if t.Kind() != reflect.Struct {
@@ -154,7 +157,7 @@ func (g *schemas) structure(name string, t reflect.Type) schema {
 			owner = name
 		}
 		properties = append(properties, member{key, g.field(owner, key, typ)})
-		if !optional {
+		if !optional && !hiddenFields[owner+"."+key] {
 			required = append(required, key)
 		}
 	}

@@ -36,7 +36,8 @@ var typeTexts = map[string]string{
 	"Account":     "An account and its balances, sorted by asset.",
 	"AccountInfo": "An account without its balances.",
 	"BalancePage": "A page of balances. `next` is the cursor of the following page, or null on the last page.",
-	"Asset":       "An asset. A cap of 0 means no cap: the supply can reach 2^128 - 1.",
+	"Asset": "An asset. A cap of 0 means no cap: the supply can reach 2^128 - 1. `supply` and `holds` are omitted, and `partial` " +
+		"is true, if the asset is a deposit asset and the API key is bound to accounts other than its issuer.",
 	"Member": "A member organisation. Its voting `power` moves towards the value of `target`, " +
 		"by less than a third of the total power per block. " +
 		"`recovery` is present while a recovery of its admin keys is pending. `unconfirmed` is present, and true, " +

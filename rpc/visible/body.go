@@ -57,6 +57,10 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 			Holds:    keep(o.Holds, func(h *ledger.Hold) bool { return Hold(b, h) }),
 		}
 		return own, len(own.Captures) < len(o.Captures) || len(own.Legs) < len(o.Legs) || len(own.Holds) < len(o.Holds)
+	case *ledger.CaptureHold:
+		if !capturedHolds(events)[o.Hold] { // the key is a party only as a bank's issuer
+			return &ledger.CaptureHold{}, true
+		}
 	case *ledger.Propose:
 		return &ledger.Propose{Actions: ledger.ActionList{}}, true
 	}
@@ -72,11 +76,16 @@ func legs(b *apikey.Binding, all []ledger.Leg) []ledger.Leg {
 
 // captures returns the captures that the key's accounts make, and those of holds in the given events.
 func captures(b *apikey.Binding, all []ledger.Capture, events []wire.Event) []ledger.Capture {
+	holds := capturedHolds(events)
+	return keep(all, func(c *ledger.Capture) bool { return Any(b, c.By) || holds[c.Hold] })
+}
+
+func capturedHolds(events []wire.Event) map[crypto.Address]bool {
 	holds := map[crypto.Address]bool{}
 	for i := range events {
-		if events[i].Type == ledger.EventHoldCaptured {
+		if events[i].Type.Captures() {
 			holds[events[i].Other] = true
 		}
 	}
-	return keep(all, func(c *ledger.Capture) bool { return Any(b, c.By) || holds[c.Hold] })
+	return holds
 }

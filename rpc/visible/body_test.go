@@ -44,6 +44,16 @@ func TestBodyIsRedactedToTheAPIKeysAccounts(t *testing.T) {
 			},
 			true,
 		},
+		"converted capture": {
+			&ledger.Settle{Captures: []ledger.Capture{{Hold: myHold, By: sender}, {Hold: otherHold, By: sender}}},
+			&ledger.Settle{Captures: []ledger.Capture{{Hold: myHold, By: sender}}, Legs: []ledger.Leg{}, Holds: []ledger.Hold{}},
+			[]wire.Event{{Event: ledger.Event{Type: ledger.EventHoldPaidOut, Other: myHold, From: me, Account: sender}}},
+			true,
+		},
+		"capture from the key's reserve": {&ledger.CaptureHold{Hold: otherHold, Reference: "private"}, &ledger.CaptureHold{}, []wire.Event{
+			{Event: ledger.Event{Type: ledger.EventHoldPaidOut, Other: otherHold, From: other, Account: sender}},
+			{Event: ledger.Event{Type: ledger.EventReservesMoved, From: me, Other: other, Account: sender}},
+		}, true},
 		"hidden event": {(*ledger.CreateHold)(&arbitrated), (*ledger.CreateHold)(&arbitrated), []wire.Event{
 			{Event: ledger.Event{Type: ledger.EventAccountCreated, Account: other}},
 			{Event: ledger.Event{Type: ledger.EventHoldCreated, Account: me}},

@@ -7,6 +7,9 @@
 // and body hash. The body hash is omitted because it could confirm a guess of the other legs. SeesEveryUse is the
 // only exception, and only for the memo.
 //
+// Each event of a conversion names its payer and payee, who therefore see all three. The issuers see only the movement
+// of their reserves.
+//
 // A key that is not a party to a transaction must get the same answer as for a transaction that does not exist.
 //
 // Every function shows everything to an unbound key, whose binding is nil. No function modifies its arguments,
@@ -39,6 +42,20 @@ func Hold(b *apikey.Binding, h *ledger.Hold) bool { return Any(b, h.From, h.To, 
 // Allowance reports whether one of the key's accounts is the allowance's owner or spender. A permitted payee does
 // not see the allowance.
 func Allowance(b *apikey.Binding, id ledger.AllowanceID) bool { return Any(b, id.Owner, id.Spender) }
+
+// Supply reports whether the key sees an asset's supply and its number of holds. A deposit asset's supply changes with
+// every payment between banks, so a bound key sees it only if one of its accounts is the issuer.
+func Supply(b *apikey.Binding, issuer crypto.Address, flags ledger.AssetFlags) bool {
+	return flags&ledger.FlagDeposit == 0 || Any(b, issuer)
+}
+
+// Asset returns the part of an asset that the key sees.
+func Asset(b *apikey.Binding, a wire.Asset) wire.ShownAsset {
+	if !Supply(b, a.Issuer, a.Flags) {
+		a.Supply, a.Holds, a.Partial = ledger.Amount{}, 0, true
+	}
+	return a.Shown()
+}
 
 // Events returns the events that the key sees of a transaction with the given sender, and whether any were
 // removed. For block-level events, pass the zero address as the sender.

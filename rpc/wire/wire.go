@@ -226,6 +226,23 @@ type Asset struct {
 	Holds    uint64         `json:"holds"` // number of open holds of this asset
 	Flags    uint32         `json:"flags"`
 	Status   string         `json:"status"` // "active", "paused", "pausedByNetwork", "pausedByBoth", "retired" or "retiredAndPaused"
+	// Partial is true if a bound key may not see Supply and Holds. They are then unknown, and not zero.
+	Partial bool `json:"partial,omitempty"`
+}
+
+// ShownAsset is an Asset whose JSON omits the fields that are unknown.
+type ShownAsset struct {
+	Asset
+	Supply *ledger.Amount `json:"supply,omitempty"`
+	Holds  *uint64        `json:"holds,omitempty"`
+}
+
+// Shown returns the form in which to encode an asset that may be partial.
+func (a Asset) Shown() ShownAsset {
+	if a.Partial {
+		return ShownAsset{Asset: a}
+	}
+	return ShownAsset{a, &a.Supply, &a.Holds}
 }
 
 // Page contains the pagination parameters of a list request.

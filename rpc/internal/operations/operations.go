@@ -140,7 +140,7 @@ var descriptors = map[ledger.Kind]struct {
 	},
 	ledger.KindCancelRecovery: {Simulated, "Cancels the pending recovery of the sender's account. Needs protocol 3."},
 	ledger.KindCreateDeposit: {
-		0,
+		Shown | Simulated,
 		"Creates a deposit asset, whose issuer is permanently the sender. The sender's balance of `reserveAsset` settles payments " +
 			"to other banks. `member` must be another account that sponsors the sender, has the issuer role and authorises the operation. " +
 			"Needs protocol 5.",

@@ -10,12 +10,12 @@ import (
 func TestOperationAccessFlagsMatchExpectedLists(t *testing.T) {
 	for trait, want := range map[Traits]string{
 		Customer: "transfer setKeys createHold captureHold releaseHold settle " +
-			"grantAllowance revokeAllowance revokeAllAllowances approve transferFrom",
+			"grantAllowance revokeAllowance revokeAllAllowances approve transferFrom chooseDeposit",
 		Shown: "issue redeem admitAccount freezeAccount unfreezeAccount closeAccount changeIssuer " +
 			"approveHolder revokeHolder freezeHolder unfreezeHolder freezeBalance clawback createHold captureHold releaseHold " +
-			"grantAllowance revokeAllowance revokeAllAllowances approve issueFor admitFor",
+			"grantAllowance revokeAllowance revokeAllAllowances approve issueFor admitFor createDeposit chooseDeposit",
 		Simulated: "transfer createAsset issue redeem pauseAsset resumeAsset setKeys changeIssuer setMetadata createHold " +
-			"revokeAllowance revokeAllAllowances cancelRecovery",
+			"revokeAllowance revokeAllAllowances cancelRecovery createDeposit chooseDeposit",
 	} {
 		if got := strings.Join(Names(trait), " "); got != want {
 			t.Errorf("trait %d:\n got %s\nwant %s", trait, got, want)

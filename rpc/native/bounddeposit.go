@@ -1,0 +1,129 @@
+package native
+
+import (
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+)
+
+// This file hides what simulating a payment in a deposit asset would otherwise reveal about banks and their customers.
+
+// An imaginary reserve is half of an imaginary supply, which is half of the largest amount. So no series of
+// conversions can take a supply below zero, or overflow a reserve.
+var (
+	imaginarySupply, _  = ledger.AmountFromBytes([]byte{0: 0x80, 15: 0})
+	imaginaryReserve, _ = ledger.AmountFromBytes([]byte{0: 0x40, 15: 0})
+)
+
+// solventBanks is a state in which every bank has an ample supply and reserve, and no commitments. The real amounts
+// change with other customers' payments, and repeated simulations would find them. A bank whose issuer is one of the
+// key's accounts keeps its real reserve and commitments.
+type solventBanks struct {
+	ledger.Reader
+	binding *apikey.Binding
+}
+
+func (s solventBanks) Get(key []byte) ([]byte, error) {
+	value, err := s.Reader.Get(key)
+	if err != nil {
+		return nil, err
+	}
+	if account, asset, ok := balanceIn(key); ok {
+		return s.withReserve(account, asset, value)
+	}
+	if value == nil {
+		return nil, nil
+	}
+	if _, ok := addressIn(key, ledger.KeyAsset); ok {
+		return withSupply(value)
+	}
+	if issuer, ok := addressIn(key, ledger.KeyDeposit); ok && !s.binding.Allows(issuer) {
+		return withoutCommitment(value)
+	}
+	if hold, ok := addressIn(key, ledger.KeyCommitment); ok {
+		return s.commitmentOf(hold, value)
+	}
+	return value, nil
+}
+
+// balanceIn is the inverse of ledger.KeyBalance.
+func balanceIn(key []byte) (account, asset crypto.Address, ok bool) {
+	if len(key) < 2*crypto.AddressSize {
+		return account, asset, false
+	}
+	account = crypto.Address(key[len(key)-2*crypto.AddressSize:])
+	asset, ok = addressIn(key, func(asset crypto.Address) []byte { return ledger.KeyBalance(account, asset) })
+	return account, asset, ok
+}
+
+// withReserve returns the record of a balance, with an imaginary amount if it is the reserve of another bank.
+func (s solventBanks) withReserve(account, asset crypto.Address, value []byte) ([]byte, error) {
+	if s.binding.Allows(account) {
+		return value, nil
+	}
+	record, err := s.Reader.Get(ledger.KeyDeposit(account))
+	if err != nil || record == nil {
+		return value, err
+	}
+	deposit, err := ledger.DecodeDeposit(record)
+	if err != nil || deposit.ReserveAsset != asset {
+		return value, err
+	}
+	balance, err := readRecord(s.Reader, ledger.KeyBalance(account, asset), ledger.DecodeBalance)
+	balance.Available = imaginaryReserve
+	return ledger.EncodeBalance(&balance), err
+}
+
+// withSupply returns the record of an asset, with an imaginary supply if it is a deposit asset.
+func withSupply(value []byte) ([]byte, error) {
+	asset, err := ledger.DecodeAsset(value)
+	if err != nil || asset.Flags&ledger.FlagDeposit == 0 {
+		return value, err
+	}
+	asset.Supply = imaginarySupply
+	return ledger.EncodeAsset(&asset), nil
+}
+
+func withoutCommitment(value []byte) ([]byte, error) {
+	deposit, err := ledger.DecodeDeposit(value)
+	if err != nil {
+		return nil, err
+	}
+	deposit.Committed = ledger.Amount{}
+	return ledger.EncodeDeposit(&deposit), nil
+}
+
+// commitmentOf returns the mark of a committed hold, or nil if its bank is shown without commitments.
+func (s solventBanks) commitmentOf(id crypto.Address, mark []byte) ([]byte, error) {
+	hold, _, err := ledger.ReadHold(s.Reader, id)
+	if err != nil {
+		return nil, err
+	}
+	asset, err := readRecord(s.Reader, ledger.KeyAsset(hold.Asset), ledger.DecodeAsset)
+	if err != nil || !s.binding.Allows(asset.Issuer) {
+		return nil, err
+	}
+	return mark, nil
+}
+
+// withoutPayeesBanks returns a simulation's events as if no payment to another customer converted. A real payment
+// shows the payee's bank too, but it costs money and the payee sees it.
+func withoutPayeesBanks(b *apikey.Binding, events []ledger.Event) (shown []ledger.Event) {
+	for _, e := range events {
+		revealsBank := e.Type.Converts() || e.Type == ledger.EventHoldCommitted
+		switch {
+		case !revealsBank || b.Allows(e.Payee()):
+			shown = append(shown, e)
+		case e.Type == ledger.EventPaidOut:
+			shown = append(shown, unconverted(e, ledger.EventTransfer))
+		case e.Type == ledger.EventHoldPaidOut:
+			shown = append(shown, unconverted(e, ledger.EventHoldCaptured))
+		}
+	}
+	return shown
+}
+
+// unconverted returns the event that a payment would have in place of the first event of its conversion.
+func unconverted(e ledger.Event, as ledger.EventType) ledger.Event {
+	return ledger.Event{Type: as, Other: e.Other, From: e.From, To: e.Payee(), Asset: e.Asset, Amount: e.Amount, Reference: e.Reference}
+}
