@@ -31,7 +31,7 @@ func (c *Client) Sponsored(ctx context.Context, member crypto.Address) (*wire.Sp
 	var total wire.Sponsored
 	var err error
 	total.Assets, err = everyPage(ctx, c, "ledger_getSponsored", func(p *wire.Sponsored) ([]crypto.Address, *string) {
-		total.Accounts += p.Accounts
+		total.Accounts, total.DepositAssets = total.Accounts+p.Accounts, append(total.DepositAssets, p.DepositAssets...)
 		return p.Assets, p.Next
 	}, member)
 	if err != nil {
@@ -60,4 +60,21 @@ func (c *Client) SponsoredSample(ctx context.Context, member crypto.Address) (_ 
 		return nil, false, err
 	}
 	return &wire.Sponsored{Accounts: first.Accounts, Assets: assets.Assets}, *first.Next > firstAsset && assets.Next == nil, nil
+}
+
+// MemberDeposits returns the deposit assets, except retired ones, that convert only while the member is active. It reads
+// no other accounts or assets. The node must implement ledger.ProtocolDeposits.
+func (c *Client) MemberDeposits(ctx context.Context, member crypto.Address) (assets []crypto.Address, _ error) {
+	for cursor := new(hex.EncodeToString(ledger.KeyDeposit(crypto.Address{}))); cursor != nil; {
+		page := wire.Page{Limit: maxPageLimit, Cursor: *cursor}
+		part, err := required[wire.Sponsored](ctx, c, fmt.Sprintf("member %s", member), "ledger_getSponsored", member, page)
+		if err != nil {
+			return nil, err
+		}
+		if part.Next != nil && *part.Next == *cursor {
+			return nil, errNoProgress
+		}
+		assets, cursor = append(assets, part.DepositAssets...), part.Next
+	}
+	return assets, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
@@ -24,6 +25,7 @@ func newAccount() *cobra.Command {
 		group("keys", "Show and change an account's signing keys", newAccountKeysSet(), newAccountKeysShow()),
 		newAccountHistory(),
 		newAccountAdmit(),
+		newAccountChooseDeposit(),
 		sendCommandWithReference(registrarCommand("freeze", "Block a sponsored account from sending and receiving"),
 			func(o *operationBuilder, reference string) ledger.Operation {
 				return &ledger.FreezeAccount{Account: o.address(o.arguments[0]), Reference: reference}
@@ -92,6 +94,11 @@ func newAccountShow() *cobra.Command {
 				return err
 			}
 			document.canAct = canActText(ctx, node, document.Account)
+			d := clearsign.Online(ctx, node)
+			if document.Choices, err = d.Choices(address); err != nil {
+				return err
+			}
+			document.banks = mapItems(document.Choices, d.Choice)
 		}
 		return show(c, document, document.text(assets))
 	})
@@ -103,15 +110,17 @@ func parseAddress(text string) (crypto.Address, error) {
 	return address, exitError(exitUsage, err, "an address is 0x followed by 40 hex digits")
 }
 
-// accountDocument is the output of account show. It includes keys and freezes only for the current state, not for
+// accountDocument is the output of account show. It includes keys, freezes and choices only for the current state, not for
 // an earlier height.
 type accountDocument struct {
 	*wire.Account
-	Authority *wire.Authority `json:"authority,omitempty"`
-	Frozen    []wire.Holder   `json:"frozen,omitempty"`
-	Next      *string         `json:"next,omitempty"` // the cursor of the remaining balances
+	Authority *wire.Authority      `json:"authority,omitempty"`
+	Frozen    []wire.Holder        `json:"frozen,omitempty"`
+	Choices   []wire.DepositChoice `json:"depositChoices,omitempty"`
+	Next      *string              `json:"next,omitempty"` // the cursor of the remaining balances
 
-	canAct string // empty for an earlier height
+	canAct string   // empty for an earlier height
+	banks  []string // describes Choices
 }
 
 // canActText says whether an account can act now, and why not. A node that is catching up does not say, so
@@ -181,6 +190,9 @@ func (a accountDocument) text(assets []*wire.Asset) string {
 		t.WriteString(authorityText(a.Authority))
 		fmt.Fprintf(&t, "holds       %d\n", a.Authority.Holds)
 	}
+	for _, bank := range a.banks {
+		fmt.Fprintf(&t, "choice      %s\n", bank)
+	}
 	for i, b := range a.Balances {
 		fmt.Fprintf(&t, "%-10s  %s%s", b.Symbol, client.FormatDecimal(b.Available, assets[i].Decimals), a.frozenText(b, assets[i].Decimals))
 		if !b.Held.IsZero() {
@@ -222,7 +234,10 @@ func newAccountKeysSet() *cobra.Command {
 			"Afterwards, each transaction needs signatures whose weights add up to --threshold. " +
 			"Check the addresses carefully: a wrong one can lock the account permanently.\n\n" +
 			"The allowances that the account has granted stay valid. If there are any, the command lists them, " +
-			"and needs --accept survivingAllowances.",
+			"and needs --accept survivingAllowances.\n\n" +
+			"The account's choices of a bank stay too, including a thief's. If there are any, the command lists them, " +
+			"needs --accept survivingChoices, and lists them again after the change. " +
+			"Then replace any that is not yours with `tally account choose-deposit`.",
 		Example: "  tally account keys set --threshold 2 --key 0xf39F…=1 --key 0x7099…=1 --key 0x3C44…=1\n" +
 			"  tally account keys set --own-key",
 	}

@@ -16,9 +16,11 @@ import (
 )
 
 func newAllowance() *cobra.Command {
-	return group("allowance", "Let another account pay, issue or admit within limits",
+	return group("allowance", "Let another account act for yours within limits",
 		newAllowanceGrant(), newAllowanceRevoke(), newAllowanceList(), newAllowanceShow())
 }
+
+const purposeNames = "pay, issue, admit, redeem, approve, freeze or unfreeze"
 
 // rightFlags identify one of an owner's allowances.
 type rightFlags struct {
@@ -29,7 +31,7 @@ type rightFlags struct {
 func addRightFlags(c *cobra.Command) *rightFlags {
 	f := &rightFlags{bookFlag: addBookFlag(c)}
 	c.Flags().StringVar(&f.spender, "spender", "", "`ACCOUNT` that uses the allowance")
-	c.Flags().StringVar(&f.purpose, "purpose", string(ledger.PurposePay), "`PURPOSE` of the allowance: pay, issue or admit")
+	c.Flags().StringVar(&f.purpose, "purpose", string(ledger.PurposePay), "`PURPOSE` of the allowance: "+purposeNames)
 	c.Flags().StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`; required unless the purpose is admit")
 	return f
 }
@@ -38,7 +40,7 @@ func addRightFlags(c *cobra.Command) *rightFlags {
 func (f *rightFlags) parse() (id ledger.AllowanceID, err error) {
 	switch id.Purpose = ledger.Purpose(f.purpose); {
 	case !slices.Contains(ledger.Purposes(), id.Purpose):
-		err = fmt.Errorf("--purpose %q: must be pay, issue or admit", f.purpose)
+		err = fmt.Errorf("--purpose %q: must be %s", f.purpose, purposeNames)
 	case id.Purpose == ledger.PurposeAdmit && f.asset != "":
 		err = errors.New("--asset cannot be combined with --purpose admit")
 	case id.Purpose != ledger.PurposeAdmit && f.asset == "":
@@ -67,19 +69,23 @@ func newAllowanceGrant() *cobra.Command {
 		Long: "Let another account, the spender, act for the sender within limits. The spender can pay " +
 			"from the sender's balance, issue the sender's asset, or admit new accounts for the sender's member. " +
 			"It then adds --owner to `tally transfer`, `tally pay`, `tally asset issue` or `tally account admit`.\n\n" +
+			"From protocol 5, an issuer can also delegate the purposes redeem, approve (which includes revoking), freeze and unfreeze. " +
+			"The spender then runs the issuer's own commands, such as `tally asset approve`, without --owner.\n\n" +
 			"An amount, an expiry, and either --payee or --any-payee are required. " +
 			"A grant replaces the allowance for the same spender, purpose and asset. " +
 			"If that allowance is periodic, the amount spent in its current period still counts.",
 		Example: "  tally allowance grant --spender 0x7099… --asset USD --amount 50 --period month --payee 0x7099… --expires-in 365d\n" +
 			"  tally allowance grant --spender 0x3C44… --purpose issue --asset USD --amount 10000 --period 24h --any-payee --expiry 2030-12-31\n" +
-			"  tally allowance grant --spender 0x90F7… --purpose admit --amount 500 --any-payee --expires-in 90d",
+			"  tally allowance grant --spender 0x90F7… --purpose admit --amount 500 --any-payee --expires-in 90d\n" +
+			"  tally allowance grant --spender 0x90F7… --purpose freeze --asset USD --amount 20 --period 24h --any-payee --expires-in 90d",
 	}
 	f := &grantFlags{rightFlags: addRightFlags(c)}
 	flags := c.Flags()
-	flags.StringVar(&f.amount, "amount", "", "decimal `AMOUNT` for each period, or in total; a number of accounts if the purpose is admit")
+	flags.StringVar(&f.amount, "amount", "", "decimal `AMOUNT` for each period, or in total; "+
+		"a number of operations if the purpose is admit, approve, freeze or unfreeze")
 	flags.StringVar(&f.period, "period", "", "`PERIOD` after which the amount renews: "+
 		"a duration such as 24h or 7d, or month for each calendar month (UTC); if omitted, the amount never renews")
-	flags.StringArrayVar(&f.payees, "payee", nil, fmt.Sprintf("`ACCOUNT` that the spender may pay, issue to or admit; "+
+	flags.StringArrayVar(&f.payees, "payee", nil, fmt.Sprintf("`ACCOUNT` that the spender may pay, issue to or otherwise act on; "+
 		"can be repeated for up to %d accounts", ledger.MaxPayees))
 	flags.BoolVar(&f.anyPayee, "any-payee", false, "let the spender choose any account, including itself, instead of --payee")
 	addExpiryFlags(c, "allowance", &f.expiresIn, &f.expiry)
@@ -97,10 +103,12 @@ func (f *grantFlags) grant(o *operationBuilder) ledger.Operation {
 	o.fail(err)
 	op.Expiry, err = expiry(time.Duration(f.expiresIn), f.expiry)
 	o.fail(err)
-	if op.Purpose != ledger.PurposeAdmit {
+	if !op.Purpose.Counts() {
 		op.Asset, op.Amount = o.money(f.asset, f.amount)
 	} else if op.Amount, err = client.ParseDecimal(f.amount, 0); err != nil {
-		o.fail(exitError(exitUsage, fmt.Errorf("--amount %q: must be a whole number of accounts", f.amount), ""))
+		o.fail(exitError(exitUsage, fmt.Errorf("--amount %q: must be a whole number of operations", f.amount), ""))
+	} else if op.Purpose != ledger.PurposeAdmit {
+		op.Asset = o.asset(f.asset)
 	}
 	if op.Amount.IsZero() {
 		o.fail(exitError(exitUsage, errors.New("--amount must be positive"), "to end an allowance, use `tally allowance revoke`"))

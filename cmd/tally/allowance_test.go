@@ -35,7 +35,7 @@ func TestEmptyOrAmbiguousAllowanceFlagsAreRejected(t *testing.T) {
 		grant + "--any-payee --period 367d":                   "must be month, or a duration",
 		grant + "--any-payee --expiry 2030-01-01":             "give either --expires-in or --expiry",
 		grant + "--any-payee --purpose EMPTY":                 "--purpose is empty",
-		grant + "--any-payee --purpose vote":                  "must be pay, issue or admit",
+		grant + "--any-payee --purpose vote":                  "must be pay, issue, admit, redeem",
 		grant + "--any-payee --purpose admit":                 "--asset cannot be combined",
 		"allowance grant --spender ADDRESS MONEY --any-payee": "give either --expires-in or --expiry",
 		"allowance revoke":                                    "give either --spender or --all",

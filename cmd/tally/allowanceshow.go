@@ -80,9 +80,10 @@ func newAllowanceShow() *cobra.Command {
 		}
 		a, err := node.Allowance(ctx, id)
 		if err != nil {
+			grant := &ledger.GrantAllowance{Purpose: id.Purpose}
 			hint := "it was never granted, or it has been revoked, been used up or expired; " + listAllowancesHint
-			if upgrade, ok := errors.AsType[*failure](requireProtocol(ctx, node, &ledger.GrantAllowance{})); ok {
-				hint = fmt.Sprintf("allowances need protocol version %d; %s", ledger.ProtocolAllowances, upgrade.hint)
+			if upgrade, ok := errors.AsType[*failure](requireProtocol(ctx, node, grant)); ok {
+				hint = fmt.Sprintf("such allowances need protocol version %d; %s", ledger.OperationProtocol(grant), upgrade.hint)
 			}
 			return withHint(err, client.NameNotFound, hint)
 		}
@@ -99,11 +100,11 @@ func allowanceText(d clearsign.Describer, book *addressbook.Book, found *wire.Al
 	line("purpose", string(a.Purpose))
 	if found.Dormant {
 		line("state", "dormant: the owner is no longer the issuer. It is usable again if the asset is handed back,")
-		line("", "so the owner should end it with `tally allowance revoke --purpose issue --asset ASSET --spender ADDRESS`")
+		line("", "so the owner should end it with `tally allowance revoke --purpose "+string(a.Purpose)+" --asset ASSET --spender ADDRESS`")
 	}
-	line("limit", d.Quantity(a.Amount, a.Asset)+" "+describe.Renewal(&a.AllowanceTerms))
-	line("spent", d.Quantity(a.Spent, a.Asset))
-	line("remaining", d.Quantity(a.Remaining(), a.Asset))
+	line("limit", d.Quantity(a.Purpose, a.Amount, a.Asset)+" "+describe.Renewal(&a.AllowanceTerms))
+	line("spent", d.Quantity(a.Purpose, a.Spent, a.Asset))
+	line("remaining", d.Quantity(a.Purpose, a.Remaining(), a.Asset))
 	if a.Periodic() && a.Renews < a.Expiry {
 		line("renews", describe.UTC(uint64(a.Renews)))
 	}

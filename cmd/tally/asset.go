@@ -24,20 +24,20 @@ func newAsset() *cobra.Command {
 	return group("asset", "Create, issue, control and show assets", newAssetCreate(), newAssetIssue(), newAssetRedeem(),
 		newAssetPause(), newAssetResume(), newAssetRetire(), newAssetIssuer(), newAssetMetadata(), newAssetShow(), newAssetList(), newAssetHistory(),
 		newAssetFreezeBalance(), newAssetClawback(), newAssetHolder(),
-		sendCommand(holderCommand("approve", "Approve an account to receive a restricted asset"), func(o *operationBuilder) ledger.Operation {
+		sendCommand(holderCommand("approve", "Approve an account to receive a restricted asset", ledger.PurposeApprove), func(o *operationBuilder) ledger.Operation {
 			asset, account := o.holder()
 			return &ledger.ApproveHolder{Asset: asset, Account: account}
 		}),
-		sendCommand(holderCommand("revoke", "Revoke an account's approval; it keeps its balance"), func(o *operationBuilder) ledger.Operation {
+		sendCommand(holderCommand("revoke", "Revoke an account's approval; it keeps its balance", ledger.PurposeApprove), func(o *operationBuilder) ledger.Operation {
 			asset, account := o.holder()
 			return &ledger.RevokeHolder{Asset: asset, Account: account}
 		}),
-		sendCommandWithReference(holderCommand("freeze", "Block an account from spending and receiving a freezable asset"),
+		sendCommandWithReference(holderCommand("freeze", "Block an account from spending and receiving a freezable asset", ledger.PurposeFreeze),
 			func(o *operationBuilder, reference string) ledger.Operation {
 				asset, account := o.holder()
 				return &ledger.FreezeHolder{Asset: asset, Account: account, Reference: reference}
 			}),
-		sendCommandWithReference(holderCommand("unfreeze", "Unfreeze a holder of a freezable asset"),
+		sendCommandWithReference(holderCommand("unfreeze", "Unfreeze a holder of a freezable asset", ledger.PurposeUnfreeze),
 			func(o *operationBuilder, reference string) ledger.Operation {
 				asset, account := o.holder()
 				return &ledger.UnfreezeHolder{Asset: asset, Account: account, Reference: reference}
@@ -50,16 +50,26 @@ func newAssetCreate() *cobra.Command {
 		Short: "Create an asset, with the sender as its issuer",
 		Long: "Create an asset, with the sender as its issuer. The asset's flags can never be changed: " +
 			"freezable lets the issuer freeze holders or parts of their balances, " +
-			"clawback lets the issuer seize balances, and restricted allows only approved accounts to receive the asset.",
+			"clawback lets the issuer seize balances, and restricted allows only approved accounts to receive the asset.\n\n" +
+			"With --deposit-of, the asset is a bank's deposit asset, which needs protocol 5. " +
+			"It has all three controls, no cap, and the decimals of its reserve asset. " +
+			"The sender's balance of the reserve asset settles its customers' payments to other banks. " +
+			"The sender must be a separate account that a member with the issuer role sponsors. " + cosignHelp("That member's admin account"),
 		Example: "  tally asset create --symbol GOLD --name 'Gold, fine, grams' --decimals 3 --cap 1000000\n" +
-			"  tally asset create --symbol BOND --name 'Bond 2030' --decimals 0 --flags freezable,clawback,restricted",
+			"  tally asset create --symbol BOND --name 'Bond 2030' --decimals 0 --flags freezable,clawback,restricted\n" +
+			"  tally asset create --symbol USDA --name 'Bank A dollars' --deposit-of USD --from 0x7099… --also-sign 0xf39F…",
 	}
 	symbol := c.Flags().String("symbol", "", "unique `SYMBOL` of 1 to 12 capital letters and digits")
 	name := c.Flags().String("name", "", "display `NAME` of up to 64 bytes")
-	decimals := c.Flags().Uint8("decimals", 0, "use `N` decimal places, from 0 to 18; cannot be changed later")
+	decimals := c.Flags().Uint8("decimals", 0, "use `N` decimal places, from 0 to 18; cannot be changed later; required without --deposit-of")
 	limit := c.Flags().String("cap", "0", "maximum supply, as a decimal `AMOUNT`; 0 means no limit")
 	flags := c.Flags().StringSlice("flags", nil, "comma-separated `LIST` of issuer controls: freezable, clawback, restricted")
-	required(c, "symbol", "name", "decimals")
+	reserveAsset := c.Flags().String("deposit-of", "", "create a deposit asset that settles in this reserve `ASSET`")
+	required(c, "symbol", "name")
+	c.MarkFlagsOneRequired("decimals", "deposit-of")
+	for _, fixed := range []string{"decimals", "cap", "flags"} {
+		c.MarkFlagsMutuallyExclusive("deposit-of", fixed)
+	}
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		op := &ledger.CreateAsset{Symbol: *symbol, Name: *name, Decimals: *decimals}
 		var err error
@@ -77,6 +87,9 @@ func newAssetCreate() *cobra.Command {
 		o.fail(err)
 		if warning := genesis.SymbolWarning(op.Symbol); warning != "" && o.err == nil && !asJSON(c) {
 			fmt.Fprintf(c.ErrOrStderr(), "Warning: %s.\n", warning)
+		}
+		if *reserveAsset != "" {
+			return o.createDeposit(op.Symbol, op.Name, *reserveAsset)
 		}
 		return op
 	})
@@ -105,14 +118,14 @@ func newAssetRedeem() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "redeem",
 		Short: "Redeem an amount of an asset, reducing its supply",
-		Long: "Destroy an amount of an asset from the balance of the issuer, or of --holder. " +
-			"The sender (--from) must be the issuer. " + cosignHelp("The holder"),
+		Long: "Destroy an amount of an asset from the balance of the sender, or of --holder. " +
+			"The sender (--from) must be the issuer, or have its allowance with the purpose redeem. " + cosignHelp("The holder"),
 		Example: "  tally asset redeem --asset GOLD --amount 5\n" +
 			"  tally asset redeem --asset GOLD --amount 5 --holder 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --build redeem.json\n" +
 			"  tally tx sign redeem.json --from 0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
 	}
 	m := addMoneyFlags(c)
-	holder := c.Flags().String("holder", "", "`ADDRESS` to redeem from, which must also sign; defaults to the issuer")
+	holder := c.Flags().String("holder", "", "`ADDRESS` to redeem from, which must also sign; defaults to the sender")
 	return sendCommand(c, func(o *operationBuilder) ledger.Operation {
 		from := o.party("--holder", *holder)
 		asset, amount := o.money(m.asset, m.amount)
@@ -149,11 +162,37 @@ func newAssetShow() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return show(c, struct {
-			*wire.Asset
-			Metadata *wire.Metadata `json:"metadata"`
-		}{a, m}, assetText(a, m))
+		if a.Flags&ledger.FlagDeposit == 0 {
+			return show(c, assetDocument{a.Shown(), m, nil}, assetText(a, m))
+		}
+		deposit, err := node.DepositAsset(ctx, a.Asset)
+		if err != nil {
+			return err
+		}
+		reserveAsset, err := node.Asset(ctx, deposit.ReserveAsset.String())
+		if err != nil {
+			return err
+		}
+		if p := deposit.Position; p != nil {
+			a.Supply = p.Supply // of the same block as the reserve
+		}
+		return show(c, assetDocument{a.Shown(), m, deposit}, assetText(a, m)+depositText(deposit, reserveAsset))
 	})
+}
+
+// assetDocument is the output of asset show.
+type assetDocument struct {
+	wire.ShownAsset
+	Metadata *wire.Metadata `json:"metadata"`
+	Deposit  *wire.Deposit  `json:"deposit,omitempty"`
+}
+
+// supplyText formats an asset's supply and its number of holds.
+func supplyText(a *wire.Asset) (supply, holds string) {
+	if a.Partial {
+		return hiddenText, hiddenText
+	}
+	return client.FormatDecimal(a.Supply, a.Decimals), fmt.Sprint(a.Holds)
 }
 
 func assetText(a *wire.Asset, m *wire.Metadata) string {
@@ -161,10 +200,11 @@ func assetText(a *wire.Asset, m *wire.Metadata) string {
 	if !a.Cap.IsZero() {
 		limit = client.FormatDecimal(a.Cap, a.Decimals)
 	}
+	supply, holds := supplyText(a)
 	text := fmt.Sprintf("symbol    %s\nname      %s\naddress   %s\ndecimals  %d\n"+
-		"issuer    %s\nsupply    %s\ncap       %s\nholds     %d\nstatus    %s\nflags     %s\n",
-		a.Symbol, a.Name, a.Asset, a.Decimals, a.Issuer, client.FormatDecimal(a.Supply, a.Decimals),
-		limit, a.Holds, a.Status, cmp.Or(strings.Join(describe.FlagNames(a.Flags), ", "), "none"))
+		"issuer    %s\nsupply    %s\ncap       %s\nholds     %s\nstatus    %s\nflags     %s\n",
+		a.Symbol, a.Name, a.Asset, a.Decimals, a.Issuer, supply,
+		limit, holds, a.Status, cmp.Or(strings.Join(describe.FlagNames(a.Flags), ", "), "none"))
 	if m.URI != "" || m.Hash != (crypto.Hash{}) {
 		text += fmt.Sprintf("terms     %s\nhash      %s\n", m.URI, m.Hash)
 	}
@@ -176,11 +216,15 @@ func newAssetList() *cobra.Command {
 		Use:     "list",
 		Short:   "List all assets",
 		Example: "  tally asset list --json",
-	}, (*client.Client).AllAssets, assetLine, "")
+	}, func(node *client.Client, ctx context.Context) ([]wire.ShownAsset, error) {
+		assets, err := node.AllAssets(ctx)
+		return mapItems(assets, wire.Asset.Shown), err
+	}, func(a wire.ShownAsset) string { return assetLine(a.Asset) }, "")
 }
 
 func assetLine(a wire.Asset) string {
-	return fmt.Sprintf("%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, client.FormatDecimal(a.Supply, a.Decimals), a.Name)
+	supply, _ := supplyText(&a)
+	return fmt.Sprintf("%-12s %s  %s  supply %s  %s\n", a.Symbol, a.Asset, a.Status, supply, a.Name)
 }
 
 // findAsset looks up an asset by a symbol or address from the command line.
@@ -263,9 +307,10 @@ func newAssetMetadata() *cobra.Command {
 	})
 }
 
-func holderCommand(verb, short string) *cobra.Command {
+func holderCommand(verb, short string, purpose ledger.Purpose) *cobra.Command {
 	return &cobra.Command{
 		Use: verb + " ASSET ACCOUNT", Short: short, Example: "  tally asset " + verb + " GOLD 0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
+		Long: short + ". The sender must be the issuer, or have its allowance with the purpose " + string(purpose) + ".",
 	}
 }
 
@@ -288,7 +333,8 @@ func newAssetFreezeBalance() *cobra.Command {
 		Long: "Freeze an amount of an account's available balance. Funds that are already on hold can still be captured; " +
 			"`tally asset freeze` stops captures too.\n\n" +
 			"The ledger keeps one frozen amount for each holder, so give the total of all the orders that remain in force. " +
-			"If an amount is already frozen, the command shows it, and needs --accept replacedFreeze.",
+			"If an amount is already frozen, the command shows it, and needs --accept replacedFreeze.\n\n" +
+			"The sender must be the issuer, or have its allowance with the purpose freeze, or unfreeze to lower the amount.",
 		Example: "  tally asset freeze-balance GOLD 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --amount 5 --reference case-17",
 	}
 	amount := c.Flags().String("amount", "", "`AMOUNT` that the account cannot spend; replaces the previous amount, and 0 removes the freeze")

@@ -40,7 +40,8 @@ func newDevnet() *cobra.Command {
 	c.Flags().IntVar(&o.BasePort, "base-port", 8545,
 		"the first validator's JSON-RPC `PORT`; each further validator uses the next port; "+
 			"peer ports start at PORT+100, metrics ports at PORT+200, and the explorer uses PORT+300")
-	c.Flags().BoolVar(&o.Demo, "demo", false, "generate light sample traffic: payments, and an occasional hold or proposal")
+	c.Flags().BoolVar(&o.Demo, "demo", false, "generate light sample traffic: payments, "+
+		"including some between the customers of two banks from protocol 5, and an occasional hold or proposal")
 	c.Flags().BoolVar(&o.Reset, "reset", false, "delete the network in --dir and start a new one")
 	origins := c.Flags().StringSlice("allow-origin", nil, "additional web `ORIGINS` that may call the API, such as https://app.example; * allows all")
 	skip := c.Flags().UintSlice("skip-upgrades", nil, "skip the upgrades at these `HEIGHTS`, whose protocol versions this release does not support")

@@ -246,7 +246,8 @@ func newGenesisVerify() *cobra.Command {
 			"the parameters that differ from the defaults, and the file's SHA-256 hash, as printed by `sha256sum`. " +
 			"All founders should compare the hash over a separate channel before starting their nodes.\n\n" +
 			"With --from, the document of a successor network is also compared with the old chain, " +
-			"by repeating `tally genesis export`. The exit code is 9 if they differ.",
+			"by repeating `tally genesis export`. The exit code is 9 if they differ. " +
+			"Like the export, this needs --accept strandedDeposits if the successor stops deposit assets from converting.",
 		Example: "  tally genesis verify genesis.json\n  tally genesis verify successor/genesis.json --last-block 811 --from /mnt/archive\n" +
 			"  tally genesis verify genesis.json my-card.json\n  tally genesis verify --home /srv/tally --json",
 	}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/tools/successor"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 // maxStartDelay limits --time, so that a mistyped year is noticed.
@@ -32,7 +34,8 @@ func newGenesisExport() *cobra.Command {
 			"This is an agreement between the members outside consensus: read docs/recover/successor.md first.\n\n" +
 			"Give each survivor's stopped node or archive with --from. The command takes the highest block among them, " +
 			"verifies its state by re-execution, and changes nothing in those directories. A validator's consensus key must first be moved out of its home. " +
-			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed.\n\n" +
+			"The cards describe the successor's members, and must have new consensus keys. Members without a card are removed. " +
+			"If that stops deposit assets from converting, the command names them, and needs --accept strandedDeposits.\n\n" +
 			"The same last block, flags and cards always produce an identical genesis. The output directory must not exist.",
 		Example: "  tally genesis export --network-id eu-clearing-2 --time 2026-03-08T08:00:00Z " +
 			"--last-block 811 --from /srv/tally --from /mnt/bank-b-archive --output successor cards/*.json",
@@ -73,7 +76,7 @@ func newGenesisExport() *cobra.Command {
 		}
 		report, err := successor.Export(c.Context(), forExport(c, *sources), terms, *output)
 		if err != nil {
-			return exitError(exitFailed, err, "")
+			return successorFailure(err)
 		}
 		return show(c, report, successorText(report)+fmt.Sprintf("\nWrote %s. Keep %s in the same directory as %s.\n"+
 			"Each member should compare the hash with the others over a separate channel,\nand then run:\n\n  tally genesis install --home NEW_HOME %s\n",
@@ -81,9 +84,14 @@ func newGenesisExport() *cobra.Command {
 	})
 }
 
-// sourceFlags adds the flags that select the old network's data.
-func sourceFlags(c *cobra.Command, fromUsage string) *successor.Options {
-	var o successor.Options
+// successorFlags select the old network's data, and accept what the successor loses.
+type successorFlags struct {
+	successor.Options
+	accept *acceptFlag
+}
+
+func sourceFlags(c *cobra.Command, fromUsage string) *successorFlags {
+	o := successorFlags{accept: addAcceptFlag(c)}
 	c.Flags().StringArrayVar(&o.Sources, "from", nil, fromUsage)
 	c.Flags().StringArrayVar(&o.Snapshots, "snapshot", nil, "a snapshot `FILE` of the old network, if the --from archives do not start at block 1")
 	c.Flags().Uint64Var((*uint64)(&o.LastBlock), "last-block", 0, "the old chain's last `HEIGHT`, "+
@@ -98,8 +106,10 @@ func errNoLastBlock() error {
 		"pass the highest height that any member's node, explorer or receipts show: see step 1 of docs/recover/successor.md")
 }
 
-// forExport prepares the process for an export, and adds a progress report to the options.
-func forExport(c *cobra.Command, o successor.Options) successor.Options {
+// forExport prepares the process for an export, and returns the options with a progress report.
+func forExport(c *cobra.Command, f successorFlags) successor.Options {
+	o := f.Options
+	o.StrandDeposits = slices.Contains(f.accept.harms, consequence.StrandedDeposits)
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(node.WholeStateHeapPercent)
 	}
@@ -108,7 +118,7 @@ func forExport(c *cobra.Command, o successor.Options) successor.Options {
 }
 
 // verifySuccessor compares a successor's genesis document with copies of its predecessor's chain.
-func verifySuccessor(c *cobra.Command, path string, sources successor.Options) error {
+func verifySuccessor(c *cobra.Command, path string, sources successorFlags) error {
 	if sources.LastBlock == 0 {
 		return errNoLastBlock()
 	}
@@ -117,13 +127,23 @@ func verifySuccessor(c *cobra.Command, path string, sources successor.Options) e
 		return exitError(exitConfig, err, "")
 	}
 	report, err := successor.Verify(c.Context(), forExport(c, sources), g)
-	if errors.Is(err, successor.ErrDiffers) {
-		return exitError(exitDiffers, err, "do not use this document until the difference is explained")
-	}
 	if err != nil {
-		return exitError(exitFailed, err, "")
+		return successorFailure(err)
 	}
 	return show(c, report, successorText(report)+"\nThe genesis document matches the old chain.\n")
+}
+
+// successorFailure converts an error of an export, or of its verification.
+func successorFailure(err error) error {
+	const harm = string(consequence.StrandedDeposits)
+	switch {
+	case errors.Is(err, successor.ErrDiffers):
+		return exitError(exitDiffers, err, "do not use this document until the difference is explained")
+	case errors.Is(err, successor.ErrStrandedDeposits):
+		return &failure{code: exitRefused, name: harm, err: err,
+			hint: "export with a card for each of these members or, to proceed anyway, repeat the command with --accept " + harm}
+	}
+	return exitError(exitFailed, err, "")
 }
 
 // writePredecessor adds the block that a successor continues to the summary of its genesis.
@@ -183,6 +203,9 @@ func writeMemberChanges(b *strings.Builder, r *successor.Report) {
 		}
 		if len(m.Assets) > 0 {
 			fmt.Fprintf(b, "    nobody can issue, redeem or unfreeze %s without the issuer's keys\n", strings.Join(m.Assets, ", "))
+		}
+		if len(m.DepositAssets) > 0 {
+			fmt.Fprintf(b, "    Warning: %s can never again be converted in a payment between banks\n", strings.Join(m.DepositAssets, ", "))
 		}
 	}
 }

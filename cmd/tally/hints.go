@@ -48,6 +48,11 @@ var commandHints = map[string]string{
 	ledger.CodeNotMember.String():            "send the transaction from a member's admin account; `tally member list` shows these accounts",
 	ledger.CodeMissingRole.String():          "`tally member show` shows the member's roles; to change them, use `tally proposal create --set-roles`",
 	ledger.CodeNotIssuer.String():            "`tally asset show` shows the issuer; pass the issuer's key with --from",
+	ledger.CodeNotDeposit.String():           "`tally asset show` lists the flag deposit for a deposit asset",
+	ledger.CodeReserveIsDeposit.String():     "pass that asset's reserve asset, which `tally asset show` shows",
+	ledger.CodeIssuerIsAdmin.String():        depositIssuerHint,
+	ledger.CodeBankCannotReceive.String():    "try again later, or ask the payee to choose another bank",
+	ledger.CodeBankCannotSettle.String():     "the bank must be active, and have enough uncommitted reserves; `tally asset show` shows them",
 	ledger.CodeAssetPaused.String():          "use `tally asset resume`, or `tally proposal create --resume` if the members paused the asset",
 	ledger.CodeAssetNotPaused.String():       "`tally asset show` shows whether the issuer or the members paused the asset",
 	ledger.CodeCapExceeded.String():          "`tally asset show` shows the cap and the current supply",
@@ -159,12 +164,19 @@ func commandHint(e *client.Error) string {
 var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindPauseAsset: {ledger.CodeAssetPaused.String(): "there is nothing to do"},
 	ledger.KindRedeem: {
-		ledger.CodeNotIssuer.String(): "the issuer must send the redemption (--from), " +
+		ledger.CodeNotIssuer.String(): "the issuer, or a spender of its allowance to redeem, must send the redemption (--from), " +
 			"and the holder must also sign it (--holder and --also-sign)",
 	},
-	ledger.KindClawback:     {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
-	ledger.KindCreateHold:   {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
-	ledger.KindChangeIssuer: {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
+	ledger.KindApproveHolder:  delegateHints("approve"),
+	ledger.KindRevokeHolder:   delegateHints("approve"),
+	ledger.KindFreezeHolder:   delegateHints("freeze"),
+	ledger.KindUnfreezeHolder: delegateHints("unfreeze"),
+	ledger.KindFreezeBalance:  delegateHints("freeze, or unfreeze to lower the amount"),
+	ledger.KindCreateDeposit:  {ledger.CodeUnauthorized.String(): cosignHelp("the admin account of the sender's member")},
+	ledger.KindChooseDeposit:  {client.NameNotFound: "to sign a choice before the bank has admitted the account, use --build"},
+	ledger.KindClawback:       {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
+	ledger.KindCreateHold:     {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
+	ledger.KindChangeIssuer:   {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
 	ledger.KindTransferFrom: {
 		ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount",
 		"reasonWithheld":                        "ask the allowance's owner to check that its balance covers the amount, and is not frozen",
@@ -197,6 +209,12 @@ var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindPropose: {ledger.CodeInvalidField.String(): "the voting period must be 60s to 90d; " +
 		"the delay must be at most 90d; a voting power must be 0, or from 1000000 to 2^50; " +
 		"a threshold must be at least 1/2 and below 1; the text of a resolution must be 1 to 1024 bytes"},
+}
+
+// delegateHints returns the hints of an operation that an issuer can delegate.
+func delegateHints(purpose string) map[string]string {
+	notIssuer := ledger.CodeNotIssuer.String()
+	return map[string]string{notIssuer: commandHints[notIssuer] + ", or a key that has the issuer's allowance with the purpose " + purpose}
 }
 
 // withKindHint converts err to a failure and applies kindHints.

@@ -143,7 +143,7 @@ func lastCaptured(ctx context.Context, node *client.Client, id crypto.Address) *
 			continue
 		}
 		for _, e := range slices.Backward(item.Receipt.Events) {
-			if e.Type == ledger.EventHoldCaptured && e.Other == id {
+			if e.Type.Captures() && e.Other == id {
 				return &wire.OpenHold{Hold: id, Asset: e.Asset, Amount: e.Amount}
 			}
 		}
@@ -184,7 +184,7 @@ func holdEndText(events []wire.Event, id crypto.Address) string {
 	for _, e := range slices.Backward(events) {
 		switch {
 		case e.Other != id:
-		case e.Type == ledger.EventHoldCaptured:
+		case e.Type.Captures():
 			return "it was captured"
 		case e.Type == ledger.EventHoldReleased && ledger.HoldEnd(e.Number) == ledger.HoldExpired:
 			return "it expired, and the remainder was returned to the payer"
@@ -213,6 +213,11 @@ func newHoldShow() *cobra.Command {
 func holdText(d clearsign.Describer, h *wire.OpenHold) string {
 	text := fmt.Sprintf("hold      %s\nfrom      %s\nto        %s\narbiter   %s\nremaining %s\nexpiry    %s\n",
 		h.Hold, h.From, h.To, cmp.Or(textOf(h.Arbiter), "none"), d.Money(h.Amount, h.Asset), describe.UTC(h.Expiry))
+	if h.Committed {
+		text += "committed yes: the payer's bank keeps reserves for the capture\n"
+	} else if d.IsDeposit(h.Asset) {
+		text += "committed no: if the payee chooses another bank, a capture needs uncommitted reserves\n"
+	}
 	if time.Now().Unix() >= int64(h.Expiry) { // the ledger releases the hold when the block time reaches its expiry
 		text += "state     expired: the remainder returns to the payer in one of the next blocks\n"
 	}

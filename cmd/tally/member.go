@@ -26,6 +26,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/validator"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
 func newMemberList() *cobra.Command {
@@ -39,11 +40,22 @@ func memberLine(m wire.Member) string {
 }
 
 func newMemberShow() *cobra.Command {
-	return lookupCommand(&cobra.Command{
+	c := &cobra.Command{
 		Use:     "show MEMBER",
 		Short:   "Show a member, by the address of its admin account",
 		Example: "  tally member show 0xf39Fd6e51aad88F6F4ce6aB8827279cffFb92266",
-	}, parseAddress, (*client.Client).Member, memberText)
+	}
+	return queryCommand(c, parseAddress, func(ctx context.Context, node *client.Client, admin crypto.Address) error {
+		m, err := node.Member(ctx, admin)
+		if err != nil {
+			return err
+		}
+		text := memberText(m)
+		if m.Recovery != nil && !asJSON(c) {
+			text += clearsign.Online(ctx, node).RecoveryChoices(admin)
+		}
+		return show(c, m, text)
+	})
 }
 
 func memberText(m *wire.Member) string {

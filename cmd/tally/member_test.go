@@ -201,3 +201,7 @@ func TestAdmitCommandAdmitsAccountsFromAFile(t *testing.T) {
 		},
 	})
 }
+
+func TestCommandsRunBanksWithDepositAssets(t *testing.T) {
+	runBoundScripts(t, "testdata/deposit")
+}

@@ -24,6 +24,7 @@ func TestEveryOperationHasACommand(t *testing.T) {
 		"revokeAllowance": "allowance revoke", "revokeAllAllowances": "allowance revoke",
 		"transferFrom": "transfer", "issueFor": "asset issue", "admitFor": "account admit",
 		"proposeRecovery": "proposal create", "cancelRecovery": "member cancel-recovery",
+		"createDeposit": "asset create", "chooseDeposit": "account choose-deposit",
 	}
 	root := newRoot()
 	for _, name := range ledger.KindNames() {

@@ -120,6 +120,7 @@ func deliverOutcome(c *cobra.Command, d clearsign.Describer, r *wire.Receipt, er
 	if err != nil {
 		warn(c, "transaction %s was paid, but its receipt could not be printed: %v", r.Hash, err)
 	}
+	warnOfKeptChoices(c, d, r)
 	return err == nil, nil
 }
 

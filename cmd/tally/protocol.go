@@ -29,7 +29,11 @@ func requireProtocol(ctx context.Context, node *client.Client, op ledger.Operati
 		hint = fmt.Sprintf("try again after the upgrade to version %d, which is scheduled for block %d", u.Version, u.Height)
 	}
 	subject := "the operation " + op.Kind().String()
-	if needed > op.Kind().Protocol() {
+	switch {
+	case needed == op.Kind().Protocol():
+	case needed == ledger.ProtocolDeposits:
+		subject = "an allowance with this purpose"
+	default:
 		subject = "the parameter " + ledger.ParameterMaxNewRecords
 	}
 	return &failure{code: exitRefused, name: "upgradeRequired", hint: hint,

@@ -111,7 +111,7 @@ func isSwitch(op ledger.Operation) bool {
 	switch op.(type) {
 	case *ledger.PauseAsset, *ledger.ResumeAsset, *ledger.FreezeAccount, *ledger.UnfreezeAccount, *ledger.FreezeHolder,
 		*ledger.UnfreezeHolder, *ledger.FreezeBalance, *ledger.ApproveHolder, *ledger.RevokeHolder, *ledger.RevokeAllowance,
-		*ledger.RevokeAllAllowances, *ledger.CancelRecovery:
+		*ledger.RevokeAllAllowances, *ledger.CancelRecovery, *ledger.ChooseDeposit:
 		return true
 	}
 	return false

@@ -184,6 +184,10 @@ func (f *sendFlags) body(ctx context.Context, c *cobra.Command, node *client.Cli
 		return ledger.Body{}, err
 	}
 	body, err := node.Build(ctx, sender, op, o)
+	if isNotFound(err) && f.out != "" && op.Kind() == ledger.KindChooseDeposit { // the bank creates the account later
+		o.Nonce = new(ledger.Nonce(0))
+		body, err = node.Build(ctx, sender, op, o)
+	}
 	if client.IsNotPermitted(err) {
 		return body, notBound("sender", sender, otherKeyHint)
 	}

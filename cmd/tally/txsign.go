@@ -135,10 +135,13 @@ func (f *signFlags) checkBeforeSigning(ctx context.Context, c *cobra.Command, no
 	if err := requireProtocol(ctx, node, t.Body.Op); err != nil {
 		return err
 	}
-	if err := status.progress.CheckSigner(key); err != nil {
+	onboarding := isOnboarding(&t.Body, status.progress, key)
+	if err := status.progress.CheckSigner(key); err != nil && !onboarding {
 		return exitError(exitFailed, err, unneededSignerHint)
 	}
-	if !status.progress.Lists(key) {
+	if onboarding {
+		warn(c, "the account %s does not exist yet: the bank must admit and approve it before it sends this file", key)
+	} else if !status.progress.Lists(key) {
 		warn(c, "not checked: whether %s can sign this transaction, because it belongs to none of the API key's accounts", key)
 	} else if !status.progress.Needs(key) {
 		warn(c, "the account of %s already has enough signatures; `tally tx send` drops any that are not needed", key)
@@ -146,7 +149,7 @@ func (f *signFlags) checkBeforeSigning(ctx context.Context, c *cobra.Command, no
 	if status.outcome.Reason != wire.ReasonOpen {
 		warn(c, "outcome %s: %s", status.outcome.Outcome, status.outcome.Message)
 	}
-	if status.outcome.Reason == wire.ReasonOpen || client.IsNotPermitted(status.rejection) {
+	if status.outcome.Reason == wire.ReasonOpen && !onboarding || client.IsNotPermitted(status.rejection) {
 		warnOfRejection(c, status.rejection)
 	}
 	status.simulated.SenderOnly = status.progress.SenderOnly(key)

@@ -21,11 +21,12 @@ import (
 const (
 	// demoPause is the mean time between two payments of the demo.
 	demoPause = 700 * time.Millisecond
-	// These are the intervals, counted in payments, at which the demo creates a hold, a proposal and a multisig
-	// payment.
+	// These are the intervals, counted in payments, at which the demo creates a hold, a proposal, a multisig
+	// payment and a payment between banks.
 	holdEvery     = 12
 	proposalEvery = 60
 	multisigEvery = 10
+	bankEvery     = 3
 	// receiptTimeout limits the wait for a transaction that a later transaction depends on.
 	receiptTimeout = 2 * time.Minute
 )
@@ -37,6 +38,7 @@ type demo struct {
 	keys    []*crypto.PrivateKey // of the funded accounts
 	admins  []*crypto.PrivateKey // of the members
 	firms   []*crypto.PrivateKey // of the accounts that the members sponsor
+	banks   []*demoBank          // none before ledger.ProtocolDeposits
 	nonces  map[crypto.Address]ledger.Nonce
 	payment int
 	pause   time.Duration // the mean time between two payments
@@ -56,11 +58,17 @@ func (d *demo) run(ctx context.Context) {
 		d.log.Error("cannot start the demo load", "err", err)
 		return
 	}
+	if err := d.createBanks(ctx); err != nil && ctx.Err() == nil {
+		d.log.Warn("the demo runs without its banks", "err", err)
+	}
 	for awake.Sleep(ctx, d.pause/2+rand.N(d.pause)) {
 		err := d.pay(ctx)
 		d.payment++
 		if err == nil && d.payment%multisigEvery == multisigEvery/2 {
 			err = d.payMultisig(ctx)
+		}
+		if err == nil && d.payment%bankEvery == 1 {
+			err = d.payOtherBank(ctx)
 		}
 		if err == nil && d.payment%holdEvery == 0 {
 			err = d.hold(ctx)
@@ -201,6 +209,10 @@ func (d *demo) sendAndWait(ctx context.Context, key *crypto.PrivateKey, op ledge
 	if err != nil {
 		return nil, err
 	}
+	return d.wait(ctx, hash)
+}
+
+func (d *demo) wait(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 	wait, cancel := context.WithTimeout(ctx, receiptTimeout)
 	defer cancel()
 	return d.node.Backend().WaitReceipt(wait, hash)
@@ -243,7 +255,8 @@ func (d *demo) sign(sender crypto.Address, op ledger.Operation, memo string, key
 		return nil, fmt.Errorf("account %s does not exist", sender)
 	}
 	nonce := max(d.nonces[sender], ledger.Nonce(account.NextNonce))
-	tx, code := ledger.Sign(d.node.Network(), ledger.Body{Sender: sender, Nonce: nonce, Memo: memo, Op: op}, ledger.SchemeBodyHash, keys...)
+	body := ledger.Body{Sender: sender, Nonce: nonce, ValidUntil: ledger.UnixTime(time.Now().Add(time.Hour).Unix()), Memo: memo, Op: op}
+	tx, code := ledger.Sign(d.node.Network(), body, ledger.SchemeBodyHash, keys...)
 	if code != ledger.Applied {
 		return nil, fmt.Errorf("%s: %s", op.Kind(), code.Info().Meaning)
 	}

@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
@@ -22,6 +24,7 @@ import (
 type demoTest struct {
 	t        *testing.T
 	explorer string
+	rpc      string
 	stop     func() error
 }
 
@@ -41,7 +44,7 @@ func startDemo(t *testing.T, dir string) *demoTest {
 	stop := func() error { cancel(); return <-ended }
 	select {
 	case d := <-ready:
-		return &demoTest{t, d.Explorer, stop}
+		return &demoTest{t, d.Explorer, d.RPC[0], stop}
 	case err := <-ended:
 		cancel()
 		t.Fatal(err)
@@ -109,17 +112,18 @@ func TestDevnetDemoGeneratesActivityAcrossRestarts(t *testing.T) {
 		t.Errorf("no vote was applied: %v", votes)
 	}
 	answered := 0
-	for _, a := range d.until("accounts?limit=100", 18) {
+	for _, a := range d.until("accounts?limit=100", 24) {
 		if a["member"] != nil && a["member"] != a["address"] {
 			answered++
 		}
 	}
-	if answered != 4 {
+	if answered != 4+2*(1+demoCustomers) {
 		t.Errorf("members answer for %d accounts", answered)
 	}
 	board := d.until("transactions?kind=setKeys&status=applied", 1)[0]["sender"]
 	d.until(fmt.Sprintf("transactions?kind=transfer&status=applied&account=%s", board), 1)
 	d.boardIsPaid(board)
+	d.banksAreBacked()
 	var before, after struct{ Height uint64 }
 	if err := d.get("status", &before); err != nil {
 		t.Fatal(err)
@@ -138,6 +142,7 @@ func TestDevnetDemoGeneratesActivityAcrossRestarts(t *testing.T) {
 			t.Fatal("no payment came after the restart")
 		}
 	}
+	d.banksAreBacked()
 	if again := d.until("transactions?kind=setKeys", 1); len(again) != 1 {
 		t.Errorf("the board was seated %d times", len(again))
 	}
@@ -170,5 +175,28 @@ func (d *demoTest) boardIsPaid(board any) {
 	}
 	if out == 0 || in < out || capital == 0 {
 		d.t.Errorf("the firm with the capital %d was paid %d, and paid %d", capital, in, out)
+	}
+}
+
+// banksAreBacked checks that the two banks have paid each other, and that each was funded once.
+func (d *demoTest) banksAreBacked() {
+	d.t.Helper()
+	node, err := client.Dial(d.t.Context(), d.rpc)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	defer node.Close()
+	for _, symbol := range []string{"USDA", "USDB"} {
+		asset, err := node.Asset(d.t.Context(), symbol)
+		if err != nil {
+			d.t.Fatal(err)
+		}
+		bank, err := node.DepositAsset(d.t.Context(), asset.Asset)
+		if err != nil {
+			d.t.Fatal(err)
+		}
+		if p := bank.Position; p.Supply != p.Reserve || p.Supply == ledger.NewAmount(demoCustomers*demoDeposit) {
+			d.t.Errorf("%s: %+v", symbol, p)
+		}
 	}
 }

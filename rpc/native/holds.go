@@ -31,7 +31,12 @@ func readAuthority(r ledger.Reader, address crypto.Address) (*wire.Authority, er
 	if len(out.Keys) == 0 {
 		out.Threshold, out.Keys = 1, []ledger.Key{{Address: address, Weight: 1}}
 	}
-	return out, nil
+	if value, err = r.Get(ledger.KeyDeposit(address)); err != nil || len(value) == 0 {
+		return out, err
+	}
+	deposit, err := ledger.DecodeDeposit(value)
+	out.DepositAsset = &deposit.Asset
+	return out, err
 }
 
 // readHold returns a hold, or nil if it does not exist.

@@ -11,16 +11,17 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// takeSponsoredPage takes a page whose cursor is the state key of an account or asset, in hex.
+// takeSponsoredPage takes a page whose cursor is the state key of an account, asset or deposit record, in hex.
 func takeSponsoredPage(req *jsonrpc.Request) page[[]byte] {
 	return takePage(req, func(cursor string) ([]byte, bool) {
 		key, err := hex.DecodeString(cursor)
 		prefix := key[:max(0, len(key)-crypto.AddressSize)]
-		return key, err == nil && (bytes.Equal(prefix, ledger.KeyAccounts()) || bytes.Equal(prefix, ledger.KeyAssets()))
+		known := bytes.Equal(prefix, ledger.KeyAccounts()) || bytes.Equal(prefix, ledger.KeyAssets()) || bytes.Equal(prefix, ledger.KeyDeposits())
+		return key, err == nil && known
 	})
 }
 
-// getSponsored reads up to p.limit records: first the accounts, and then the assets, whose keys sort after them.
+// getSponsored reads up to p.limit records: the accounts, the assets and then the deposit records, in the order of their keys.
 // The state has no index of accounts by member. The result is nil if the member does not exist.
 func (a *API) getSponsored(member crypto.Address, p page[[]byte]) (*wire.Sponsored, error) {
 	state, err := a.node.State()
@@ -35,6 +36,9 @@ func (a *API) getSponsored(member crypto.Address, p page[[]byte]) (*wire.Sponsor
 		return nil, err
 	}
 	if err := s.scan(ledger.KeyAssets(), s.asset); err != nil {
+		return nil, err
+	}
+	if err := s.scan(ledger.KeyDeposits(), s.deposit); err != nil {
 		return nil, err
 	}
 	return &s.out, nil
@@ -73,7 +77,7 @@ func (s *sponsoredScan) account(address crypto.Address, value []byte) error {
 
 func (s *sponsoredScan) asset(address crypto.Address, value []byte) error {
 	asset, err := ledger.DecodeAsset(value)
-	if err != nil || asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused {
+	if err != nil || isRetired(asset) {
 		return err
 	}
 	issuer, err := readRecord(s.state, ledger.KeyAccount(asset.Issuer), ledger.DecodeAccount)
@@ -81,4 +85,20 @@ func (s *sponsoredScan) asset(address crypto.Address, value []byte) error {
 		s.out.Assets = append(s.out.Assets, address)
 	}
 	return err
+}
+
+func (s *sponsoredScan) deposit(_ crypto.Address, value []byte) error {
+	deposit, err := ledger.DecodeDeposit(value)
+	if err != nil || deposit.Member != s.member {
+		return err
+	}
+	asset, err := readRecord(s.state, ledger.KeyAsset(deposit.Asset), ledger.DecodeAsset)
+	if !isRetired(asset) {
+		s.out.DepositAssets = append(s.out.DepositAssets, deposit.Asset)
+	}
+	return err
+}
+
+func isRetired(a ledger.Asset) bool {
+	return a.Status == ledger.AssetRetired || a.Status == ledger.AssetRetiredAndPaused
 }

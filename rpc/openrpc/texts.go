@@ -57,7 +57,8 @@ var typeTexts = map[string]string{
 	"ParameterThreshold": "The voting threshold for a kind of action: more than this fraction of the active members must vote in favour.",
 	"Upgrade":            "A scheduled protocol upgrade, which takes effect at `height`.",
 	"Authority": "The keys that can sign for an account; the signers' weights must reach the threshold. " +
-		"`holds` counts the open holds in which the account is the payer or payee.",
+		"`holds` counts the open holds in which the account is the payer or payee. " +
+		"`depositAsset` is present if the account issues a deposit asset.",
 	"OpenHold": "An open hold and its remaining amount. At expiry (Unix seconds), the remainder returns to the payer automatically. " +
 		"`committed` is present, and true, if the payer's bank has committed its reserves to the remainder.",
 	"Holder":        "An issuer's controls on one account. Each control applies only if the asset has the corresponding flag.",
@@ -105,7 +106,8 @@ var typeTexts = map[string]string{
 		"It takes effect at the block time `effect`, which a halt of the chain postpones.",
 	"Sponsored": "One part of what depends on a member. `accounts` counts the accounts that it sponsors, " +
 		"except closed accounts and its admin account. `assets` lists the assets, except retired ones, " +
-		"whose issuer it sponsors. `next` is the cursor of the following part, or null on the last part.",
+		"whose issuer it sponsors. `depositAssets` lists those that convert only while the member is active. " +
+		"`next` is the cursor of the following part, or null on the last part.",
 
 	"AdmitMemberAction":     "Makes an organisation a member.",
 	"SuspendMemberAction":   "Suspends a member's vote, voting power and accounts until it is reinstated.",

@@ -43,6 +43,8 @@ type Sponsored struct {
 	Accounts uint64           `json:"accounts"` // accounts that the member sponsors, except closed ones and its admin account
 	Assets   []crypto.Address `json:"assets"`   // assets, except retired ones, whose issuer the member sponsors
 	Next     *string          `json:"next"`
+
+	DepositAssets []crypto.Address `json:"depositAssets,omitempty"` // those, except retired ones, that convert only while the member is active
 }
 
 // MemberPage is the result of ledger_listMembers, sorted by member address.

@@ -44,4 +44,6 @@ type Authority struct {
 	Threshold uint64         `json:"threshold"` // the weight that must be reached
 	Keys      []ledger.Key   `json:"keys"`      // ascending by address; never empty
 	Holds     uint64         `json:"holds"`     // number of holds of which it is the payer or payee
+
+	DepositAsset *crypto.Address `json:"depositAsset,omitempty"` // the deposit asset that the account issues, if any
 }

@@ -9,6 +9,7 @@
 package successor
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -43,6 +44,7 @@ type Options struct {
 	LastBlock      ledger.Height    // the height at which the members know the chain to end; required
 	AbandonBlocks  bool             // consent to omit committed blocks that no source has
 	AbandonMembers []crypto.Address // for Export: consent to remove these members, whose admin keys were being recovered
+	StrandDeposits bool             // consent to remove members whose deposit assets then never convert again
 }
 
 // Export creates the directory `output` with the successor's genesis and a report. The directory must not exist. It
@@ -63,6 +65,9 @@ func Export(ctx context.Context, o Options, terms genesis.Succession, output str
 			return err
 		}
 		if err := report.checkAbandoned(o.AbandonMembers); err != nil {
+			return err
+		}
+		if err := report.checkDeposits(o.StrandDeposits); err != nil {
 			return err
 		}
 		return atomicfile.Rename(filepath.Join(work, stagedName), output)
@@ -107,7 +112,8 @@ func Verify(ctx context.Context, o Options, g *genesis.Document) (report *Report
 		return nil, fmt.Errorf("%w: the old chain's block %d has the hash %s and the state root %s, which give a document with the hash %s",
 			ErrDiffers, want.Height, want.BlockHash, want.StateRoot, report.Hash)
 	}
-	return report, old.checkEnd(o.LastBlock) // checked last, because a difference is the more definite result
+	// These are checked last, because a difference is the more definite result.
+	return report, cmp.Or(old.checkEnd(o.LastBlock), report.checkDeposits(o.StrandDeposits))
 }
 
 // ErrDiffers means that a genesis document is not the result of exporting the given chain.

@@ -60,6 +60,8 @@ type GoneMember struct {
 	// Assets are the symbols of the assets whose issuer the member sponsors. They stay transferable, but nobody can
 	// issue, redeem, freeze or unfreeze them unless the issuer is adopted and still has its keys.
 	Assets []string `json:"assets"`
+	// DepositAssets are the symbols of the member's deposit assets, except retired ones. They never convert again.
+	DepositAssets []string `json:"depositAssets,omitempty"`
 	// Balances are those of the admin account, including held funds, such as "1,000.00 EUR".
 	Balances []string `json:"balances"`
 	// Recovering reports whether a recovery of the admin keys was pending or proposed, so that the keys are probably lost.
@@ -170,6 +172,15 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	if err != nil {
 		return err
 	}
+	err = audit.Scan(old, ledger.KeyDeposits(), ledger.DecodeDeposit, func(_ []byte, d ledger.Deposit) {
+		asset := assets[string(d.Asset[:])]
+		if m := gone[d.Member]; m != nil && asset.Status != ledger.AssetRetired && asset.Status != ledger.AssetRetiredAndPaused {
+			m.DepositAssets = append(m.DepositAssets, asset.Symbol)
+		}
+	})
+	if err != nil {
+		return err
+	}
 	for _, m := range r.Gone {
 		err := audit.Scan(old, ledger.KeyBalances(m.Admin), ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
 			total, _ := b.Available.Add(b.Held) // at most the asset's supply
@@ -246,6 +257,23 @@ func (r *Report) checkAbandoned(consent []crypto.Address) (err error) {
 		}
 	}
 	return err
+}
+
+// ErrStrandedDeposits means that the successor removes a member that has deposit assets, without Options.StrandDeposits.
+var ErrStrandedDeposits = errors.New("the successor would permanently stop deposit assets from converting")
+
+// checkDeposits requires consent if the successor stops deposit assets that the predecessor had not already stopped.
+func (r *Report) checkDeposits(consent bool) error {
+	var stopped []string
+	for _, m := range r.Gone {
+		if !m.RemovedEarlier && len(m.DepositAssets) > 0 {
+			stopped = append(stopped, fmt.Sprintf("%s of %q, which has no card", strings.Join(m.DepositAssets, ", "), m.Name))
+		}
+	}
+	if consent || len(stopped) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", ErrStrandedDeposits, strings.Join(stopped, "; "))
 }
 
 // addTimed counts the records that expire.

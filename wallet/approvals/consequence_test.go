@@ -67,7 +67,7 @@ func TestAcceptanceOfARemovalCoversAnyNumberOfCustomers(t *testing.T) {
 		return harmFindings(consequence.Findings{{Harm: harm, Text: text}})[0].Token()
 	}
 	for _, harm := range consequence.Harms() {
-		if lasts := token(harm, "1") == token(harm, "2"); lasts != (harm == consequence.StrandedAccounts) {
+		if lasts := token(harm, "1") == token(harm, "2"); lasts != (harm == consequence.StrandedAccounts || harm == consequence.StrandedDeposits) {
 			t.Errorf("%s: the acceptance lasts: %v", harm, lasts)
 		}
 	}

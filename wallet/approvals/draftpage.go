@@ -30,6 +30,8 @@ type details struct {
 	Network                      string   // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
 	Effects                      string   // the warnings of package consequence that stop nothing
 	Permanent                    []string // what cannot be undone
+	Conversion                   string   // qualifies the totals if a deposit asset is paid
+	KeptChoices                  string   // the account's choices of a bank, once the draft has changed its keys
 	DomainHash, MessageHash      crypto.Hash
 	CanSign, CanSend, CanCancel  bool
 	Pending                      bool   // the page waits for the outcome
@@ -99,6 +101,12 @@ func (p *page) describeForWallet(view *summary) error {
 	view.Fields = fieldsText(typed.Types, typed.PrimaryType, typed.Message, "")
 	describer := clearsign.Online(p.Request.Context(), p.Node)
 	view.Statement, view.Permanent = describer.Statement(network, body, time.Now()), describer.Permanent(body.Op)
+	if describer.PaysDeposits(body.Op) {
+		view.Conversion = clearsign.ConversionNote
+	}
+	if body.Op.Kind() == ledger.KindSetKeys && (view.Outcome == wire.OutcomePaid || view.Replaced == samePayment) {
+		view.KeptChoices = consequence.KeptChoices(describer, body.Sender)
+	}
 	view.DomainHash, view.MessageHash = network.TypedDataHashes(body)
 	data, err := json.Marshal(typed)
 	if view.TypedData = string(data); err != nil || p.WalletRPC == "" {

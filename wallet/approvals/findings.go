@@ -95,7 +95,8 @@ func harmFindings(effects consequence.Findings) (found []finding) {
 			Name: string(harm), Text: strings.Join(lines, "\n"), Consent: "I accept that the transaction could " + harm.Risk(),
 			from: signing, personal: true,
 		}
-		if harm != consequence.StrandedAccounts { // the member that is to be removed can change its counts at any time
+		// The member that is to be removed can change its counts at any time.
+		if harm != consequence.StrandedAccounts && harm != consequence.StrandedDeposits {
 			f.digest = digestOf(lines)
 		}
 		found = append(found, f)

@@ -43,6 +43,8 @@ var handovers = map[ledger.Kind]string{
 	ledger.KindGrantAllowance:     "This grants an allowance. Within its terms, the spender can act for the account without any further approval.",
 	ledger.KindApprove:            "This sets an allowance. Up to its amount, the spender can pay anyone from the account without any further approval.",
 	ledger.KindChangeIssuer:       "This hands over an asset. The new issuer can issue it and use all its controls.",
+	ledger.KindCreateDeposit:      "This makes the sender a bank. Its customers' payments to other banks spend its reserve without any further approval.",
+	ledger.KindChooseDeposit:      "This chooses the account's bank. Payments from other banks then arrive as that bank's deposit asset.",
 	ledger.KindCloseAccount:       "This closes an account permanently.",
 	ledger.KindRotateValidatorKey: "This replaces the validator's key. Whoever holds the new key votes on blocks for the member.",
 	ledger.KindSetNodes:           "This replaces the member's nodes. Each listed node can read the whole ledger.",

@@ -18,10 +18,13 @@ func (d Describer) AllowanceTerms(t *ledger.AllowanceTerms) string {
 	return d.render(describe.Describer{Names: names(d)}.AllowanceTerms(t), false)
 }
 
-// Quantity formats an amount of an allowance: money, or a number of accounts if the asset is zero.
-func (d Describer) Quantity(amount ledger.Amount, asset crypto.Address) string {
-	if asset.IsZero() {
+// Quantity formats an amount of an allowance: money, or a number of accounts or operations.
+func (d Describer) Quantity(purpose ledger.Purpose, amount ledger.Amount, asset crypto.Address) string {
+	switch {
+	case purpose == ledger.PurposeAdmit:
 		return describe.Accounts(amount)
+	case purpose.Counts():
+		return describe.Operations(amount)
 	}
 	return d.Money(amount, asset)
 }
@@ -42,13 +45,17 @@ func (d Describer) exposure(body *ledger.Body, now time.Time) string {
 	switch {
 	case terms.AnyPayee && terms.Purpose == ledger.PurposeAdmit:
 		text += "any payee   the spender can admit any new account, and the owner's member sponsors it\n"
+	case terms.AnyPayee && terms.Purpose == ledger.PurposeRedeem:
+		text += "any payee   the spender can redeem from any holder that also signs the redemption\n"
+	case terms.AnyPayee && terms.Purpose.Delegated():
+		text += "any payee   the spender chooses the accounts, which can include itself and the issuer's other spenders\n"
 	case terms.AnyPayee:
 		text += "any payee   the spender chooses who receives the funds, and can choose itself\n"
 	}
 	if found := d.findAllowance(ledger.AllowanceID{Owner: body.Sender, Spender: terms.Spender, Purpose: terms.Purpose, Asset: terms.Asset}); found != nil {
 		old := found.Record()
 		return text + fmt.Sprintf("replaces    the current allowance to %s; already used: %s\n",
-			d.AllowanceTerms(&old.AllowanceTerms), d.Quantity(old.Spent, old.Asset))
+			d.AllowanceTerms(&old.AllowanceTerms), d.Quantity(old.Purpose, old.Spent, old.Asset))
 	}
 	return text + "replaces    the owner's current allowance for this spender, purpose and asset, if there is one\n"
 }
@@ -58,7 +65,7 @@ func (d Describer) lifetimeLimit(t *ledger.AllowanceTerms, now time.Time) string
 	periods := maxPeriods(t, now)
 	limit := "the maximum amount"
 	if total, ok := ledger.AmountFromUint256(new(uint256.Int).Mul(t.Amount.Uint256(), uint256.NewInt(periods))); ok {
-		limit = d.Quantity(total, t.Asset)
+		limit = d.Quantity(t.Purpose, total, t.Asset)
 	}
 	if !t.Periodic() {
 		return limit + " before the expiry"

@@ -22,6 +22,7 @@ var (
 // informed is a Describer that knows one asset, one hold, one proposal and its proposer.
 var informed = Describer{
 	findAllowance: Offline.findAllowance,
+	findChoices:   Offline.findChoices,
 	findAsset: func(a crypto.Address) *wire.Asset {
 		if a != usd {
 			return nil

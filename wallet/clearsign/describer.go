@@ -29,7 +29,10 @@ type Describer struct {
 	FindProposal  func(ledger.ProposalID) *wire.Proposal
 	findMember    func(admin crypto.Address) *wire.Member
 	findAllowance func(ledger.AllowanceID) *wire.Allowance
+	findDeposit   func(asset crypto.Address) *wire.Deposit // only for a deposit asset
 	available     func(account, asset crypto.Address) *ledger.Amount
+
+	findChoices func(account crypto.Address) ([]wire.DepositChoice, error)
 
 	book *addressbook.Book // optional
 }
@@ -41,6 +44,8 @@ var Offline = Describer{
 	FindProposal:  func(ledger.ProposalID) *wire.Proposal { return nil },
 	findMember:    func(crypto.Address) *wire.Member { return nil },
 	findAllowance: func(ledger.AllowanceID) *wire.Allowance { return nil },
+	findDeposit:   func(crypto.Address) *wire.Deposit { return nil },
+	findChoices:   func(crypto.Address) ([]wire.DepositChoice, error) { return nil, nil },
 	available:     func(_, _ crypto.Address) *ledger.Amount { return nil },
 }
 
@@ -80,6 +85,11 @@ func Online(ctx context.Context, node *client.Client) Describer {
 			allowance, err := node.Allowance(ctx, id)
 			return allowance, err == nil && allowance.Record().ID() == id
 		}),
+		findDeposit: cached(func(asset crypto.Address) (*wire.Deposit, bool) {
+			deposit, err := node.DepositAsset(ctx, asset)
+			return deposit, err == nil && deposit.Asset == asset
+		}),
+		findChoices: func(account crypto.Address) ([]wire.DepositChoice, error) { return readChoices(ctx, node, account) },
 		available: func(account, asset crypto.Address) *ledger.Amount {
 			b, err := node.Balance(ctx, account, asset, nil)
 			if err != nil {

@@ -14,7 +14,10 @@ const (
 	proposalIsFinal  = "proposing is a yes vote, and a proposal cannot be withdrawn once it has passed"
 	issueIsFinal     = "issued units can be taken back only with their holder's signature, unless the asset allows clawback"
 	admissionIsFinal = "an admitted account keeps its sponsor unless that member is removed, and can never become an admin account"
-	noArbiter        = "without an arbiter, the payee can capture a hold alone, even if it delivers nothing"
+	depositIsFinal   = "the symbol can never be reused, and the name, issuer, member and reserve asset can never be changed; " +
+		"the sender can never create another deposit asset, and its balance of the reserve asset pays for its customers' payments to other banks; " +
+		"if the member is removed, the asset never converts again"
+	noArbiter = "without an arbiter, the payee can capture a hold alone, even if it delivers nothing"
 )
 
 // permanentOperations says what an operation's signers cannot undo. A test lists the operations that they can undo.
@@ -26,6 +29,8 @@ var permanentOperations = map[ledger.Kind]string{
 	ledger.KindCaptureHold:        "a capture cannot be reversed",
 	ledger.KindReleaseHold:        "a released hold can never be captured; only the payer can create another",
 	ledger.KindCreateAsset:        "the symbol can never be reused, and the name, decimals, cap and flags can never be changed",
+	ledger.KindCreateDeposit:      depositIsFinal,
+	ledger.KindChooseDeposit:      "a choice can be replaced by another bank's asset, but never removed, and a change of keys keeps it",
 	ledger.KindIssue:              issueIsFinal,
 	ledger.KindIssueFor:           issueIsFinal,
 	ledger.KindRedeem:             "the units are destroyed; only the issuer can replace them, and not if the asset is retired",

@@ -31,7 +31,7 @@ func (d Describer) Statement(network *ledger.Network, body *ledger.Body, now tim
 	if body.Memo != "" {
 		fmt.Fprintf(&t, "memo        %s (public)\n", safetext.Quote(body.Memo))
 	}
-	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.exposure(body, now) + d.warnings(body.Op))
+	t.WriteString(d.Operation(body.Sender, body.Op) + d.totals(body) + d.exposure(body, now) + d.warnings(body.Op) + d.depositNotes(body))
 	for _, address := range assets {
 		if a := find(address); a != nil {
 			fmt.Fprintf(&t, "asset       %s is %s, %s, with %d decimals, issued by %s\n", a.Symbol, address, safetext.Quote(a.Name), a.Decimals, a.Issuer)
@@ -157,7 +157,7 @@ func (d Describer) warnings(op ledger.Operation) (text string) {
 func (d Describer) recoveryWarning(member crypto.Address) string {
 	return "recovery    the new keys take control of the member " + d.Member(member) + ",\n" +
 		"            including its funds, assets and vote, and the allowances that it granted end:\n" +
-		"            confirm the new keys with the member through a channel that you trust\n"
+		"            confirm the new keys with the member through a channel that you trust\n" + d.RecoveryChoices(member)
 }
 
 func (d Describer) pauseWarning(address crypto.Address) string {
@@ -172,7 +172,7 @@ func (d Describer) pauseWarning(address crypto.Address) string {
 func (d Describer) retireWarning(address crypto.Address) string {
 	const permanent = "            the asset can never again be issued, frozen or handed to another issuer\n"
 	outstanding, clawback := "balances remain with their holders", ""
-	if a := d.findAsset(address); a != nil {
+	if a := d.findAsset(address); a != nil && !a.Partial {
 		if a.Supply.IsZero() {
 			return "outstanding nothing\n"
 		}

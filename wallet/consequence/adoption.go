@@ -46,7 +46,7 @@ func (c *checker) adoptions(accounts []crypto.Address) {
 	})
 	c.checkHarm(RevivedKeys, "an adopted account is an issuer", func() error {
 		return c.eachAsset(func(a wire.Asset) {
-			if !isRetired(a.Status) || !a.Supply.IsZero() { // retired units can still be redeemed or clawed back
+			if !isRetired(a.Status) || a.Partial || !a.Supply.IsZero() { // retired units can still be redeemed or clawed back
 				roles[a.Issuer] = append(roles[a.Issuer], "the issuer of "+a.Symbol)
 			}
 		})

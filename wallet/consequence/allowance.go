@@ -45,31 +45,32 @@ func (c *checker) earlierSpending(owner crypto.Address, op *ledger.GrantAllowanc
 		effect = "has nothing left until it renews"
 	}
 	c.warn("the new allowance %s, because the %s spent in the current period still counts.\n"+
-		"To grant the whole amount now, first run `tally allowance revoke`.", effect, c.money(old.Spent, op.Asset))
+		"To grant the whole amount now, first run `tally allowance revoke`.", effect,
+		clearsign.Online(c.ctx, c.node).Quantity(op.Purpose, old.Spent, op.Asset))
 	return nil
 }
 
-// handover reports the allowances to issue that a change of issuer makes dormant or revives.
+// handover reports the allowances to issue or control the asset that a change of issuer makes dormant or revives.
 func (c *checker) handover(issuer crypto.Address, op *ledger.ChangeIssuer) {
-	c.check("the old issuer leaves dormant allowances to issue", func() error {
-		return c.allowancesToIssue("", issuer, op.Asset, "will be dormant, and usable again if the asset is handed back")
+	c.check("the old issuer leaves dormant allowances", func() error {
+		return c.issuerAllowances("", issuer, op.Asset, "will be dormant, and usable again if the asset is handed back")
 	})
-	c.checkHarm(SurvivingAllowances, "the new issuer has dormant allowances to issue", func() error {
-		return c.allowancesToIssue(SurvivingAllowances, op.To, op.Asset, "this change makes usable again")
+	c.checkHarm(SurvivingAllowances, "the new issuer has dormant allowances", func() error {
+		return c.issuerAllowances(SurvivingAllowances, op.To, op.Asset, "this change makes usable again")
 	})
 }
 
-func (c *checker) allowancesToIssue(h Harm, owner, asset crypto.Address, effect string) error {
+func (c *checker) issuerAllowances(h Harm, owner, asset crypto.Address, effect string) error {
 	list, err := c.node.Allowances(c.ctx, wire.AllowanceFilter{Owner: &owner}) // at most ledger.MaxAllowances
 	var spenders []string
 	for _, a := range list {
-		if a.Purpose == ledger.PurposeIssue && a.Record().Asset == asset {
-			spenders = append(spenders, "spender "+a.Spender.String())
+		if a.Purpose != ledger.PurposePay && a.Record().Asset == asset {
+			spenders = append(spenders, "spender "+a.Spender.String()+", purpose "+string(a.Purpose))
 		}
 	}
 	if len(spenders) > 0 {
-		c.harm(h, "%s has granted %s to issue this asset, which %s:\n%s\n"+
-			"That account should revoke each with `tally allowance revoke --purpose issue --asset ASSET --spender ADDRESS`.",
+		c.harm(h, "%s has granted %s to issue or control this asset, which %s:\n%s\n"+
+			"That account should revoke each with `tally allowance revoke --purpose PURPOSE --asset ASSET --spender ADDRESS`.",
 			owner, describe.Count(uint64(len(spenders)), "allowance", "allowances"), effect, firstLines(spenders))
 	}
 	return err

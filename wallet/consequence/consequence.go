@@ -67,8 +67,11 @@ func (t Transaction) Assess(ctx context.Context, node *client.Client) Findings {
 		c.checkedEarlier = t.FromDraft && node == nil
 		c.operation(t)
 		c.simulatedPayees(t)
-		if !t.SenderOnly && len(t.Body.Authorisers()) > 1 {
-			c.lifetime(t.Body.ValidUntil)
+		c.committedReserves(t)
+		if t.Body.Op.Kind() == ledger.KindChooseDeposit {
+			c.lifetime(t.Body.ValidUntil, choiceAdvice)
+		} else if !t.SenderOnly && len(t.Body.Authorisers()) > 1 {
+			c.lifetime(t.Body.ValidUntil, cosignerAdvice)
 		}
 	})
 }
@@ -94,8 +97,14 @@ func (c *checker) operation(t Transaction) {
 		c.handover(sender, op)
 	case *ledger.SetKeys:
 		c.keyChange(sender, op.Keys)
+		c.choices(sender, op.Keys)
 	case *ledger.GrantAllowance:
 		c.grant(sender, op)
+		c.reserveAccess(t, op.Purpose, op.Asset)
+	case *ledger.Approve:
+		if !op.Amount.IsZero() {
+			c.reserveAccess(t, ledger.PurposePay, op.Asset)
+		}
 	case *ledger.RevokeAllAllowances:
 		c.check("the account has allowances to revoke", func() error { return c.revokingAll(sender) })
 	case *ledger.RotateValidatorKey, *ledger.SetNodes:
@@ -164,6 +173,22 @@ func (c *checker) checkHarm(h Harm, question string, run func() error) {
 		h = ""
 	}
 	c.harm(h, "it is unknown whether %s: %v", question, err)
+}
+
+// checkDeposits is like checkHarm, for a harm that needs ledger.ProtocolDeposits. Without a node it only warns, because
+// another check of the same operation already refuses to sign blindly.
+func (c *checker) checkDeposits(h Harm, question string, run func() error) {
+	if c.node == nil {
+		c.check(question, run)
+		return
+	}
+	c.checkHarm(h, question, func() error {
+		params, err := c.node.Params(c.ctx)
+		if err != nil || params.Protocol < ledger.ProtocolDeposits {
+			return err
+		}
+		return run()
+	})
 }
 
 // firstLines joins up to maxNamed lines, and counts the others.

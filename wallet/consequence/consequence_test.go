@@ -129,8 +129,8 @@ func (a answers) expectHarm(t *testing.T, op ledger.Operation, harm Harm, want s
 		tx.FromDraft = node != nil
 		refused := tx.Assess(t.Context(), node).Unaccepted(nil)
 		expect(t, refused, "it is unknown whether")
-		if harm != "" {
-			expectHarm(t, refused, harm)
+		if harm != "" && !slices.Contains(refused.Harms(), harm) {
+			t.Errorf("want the harm %q, got:\n%s", harm, refused.Text())
 		}
 	}
 }

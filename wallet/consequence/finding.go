@@ -21,7 +21,9 @@ const (
 	ShortHistory        Harm = "shortHistory" // found by the duplicate checks, and not by this package
 	StrandedAccounts    Harm = "strandedAccounts"
 	StrandedAssets      Harm = "strandedAssets"
+	StrandedDeposits    Harm = "strandedDeposits"
 	SurvivingAllowances Harm = "survivingAllowances"
+	SurvivingChoices    Harm = "survivingChoices"
 )
 
 // risks completes the sentence "The transaction could …" for every harm.
@@ -34,7 +36,9 @@ var risks = map[Harm]string{
 	ShortHistory:        "repeat a payment that is in missing blocks",
 	StrandedAccounts:    "leave customers and assets without a member",
 	StrandedAssets:      "leave an asset permanently unusable",
+	StrandedDeposits:    "permanently stop deposit assets from converting",
 	SurvivingAllowances: "leave allowances usable that were granted earlier",
+	SurvivingChoices:    "leave payments going to a bank that the old keys chose",
 }
 
 // Harms returns every harm, sorted by name.

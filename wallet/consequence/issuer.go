@@ -37,8 +37,12 @@ func (c *checker) closing(account crypto.Address) error {
 		if a.Issuer != account {
 			return
 		}
-		name := fmt.Sprintf("%s (%s), supply %s", a.Symbol, a.Asset, client.FormatDecimal(a.Supply, a.Decimals))
-		if !a.Supply.IsZero() {
+		supply := client.FormatDecimal(a.Supply, a.Decimals)
+		if a.Partial {
+			supply = "hidden"
+		}
+		name := fmt.Sprintf("%s (%s), supply %s", a.Symbol, a.Asset, supply)
+		if a.Partial || !a.Supply.IsZero() {
 			outstanding = append(outstanding, name+": "+withoutIssuer(a.Status))
 		} else if !isRetired(a.Status) {
 			empty = append(empty, name+": it can never be issued again")
@@ -55,8 +59,13 @@ func (c *checker) closing(account crypto.Address) error {
 // retiring finds harm if any unit of the asset is outside the issuer's available balance.
 func (c *checker) retiring(address crypto.Address) error {
 	asset, err := c.node.Asset(c.ctx, address.String())
-	if err != nil || asset.Supply.IsZero() {
+	switch {
+	case err != nil:
 		return err
+	case asset.Partial:
+		return errBoundKey
+	case asset.Supply.IsZero():
+		return nil
 	}
 	own, err := c.node.Balance(c.ctx, asset.Issuer, address, nil)
 	if err != nil {
@@ -83,7 +92,7 @@ func withoutIssuer(status string) string {
 }
 
 func (c *checker) money(amount ledger.Amount, asset crypto.Address) string {
-	return clearsign.Online(c.ctx, c.node).Quantity(amount, asset)
+	return clearsign.Online(c.ctx, c.node).Money(amount, asset)
 }
 
 func (c *checker) freezing(op *ledger.FreezeBalance) {

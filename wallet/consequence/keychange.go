@@ -29,14 +29,48 @@ func (c *checker) keyChange(owner crypto.Address, newKeys []ledger.Key) {
 	})
 	if len(c.findings) > before {
 		f := &c.findings[before]
-		f.FollowUp = "if a key was stolen, then run `" + revokeAllCommand(owner, newKeys) + "`"
+		f.FollowUp = "if a key was stolen, then run `" + signedBy("tally allowance revoke --all", owner, newKeys) + "`"
 		f.Text += "\nChange the keys first, or a thief can grant an allowance again; " + f.FollowUp + "."
 	}
 }
 
-// revokeAllCommand returns the command that revokes owner's allowances once it has the given keys.
-func revokeAllCommand(owner crypto.Address, keys []ledger.Key) string {
-	command, separator := "tally allowance revoke --all --from "+owner.String(), " --also-sign "
+// choices lists the choices of deposit assets that survive a change of keys. A thief's choice would otherwise keep
+// sending the account's income to the thief's bank.
+func (c *checker) choices(account crypto.Address, newKeys []ledger.Key) {
+	before := len(c.findings)
+	c.checkDeposits(SurvivingChoices, "the account has chosen a bank, which a change of keys keeps", func() error {
+		lines, err := clearsign.Online(c.ctx, c.node).ChoiceLines(account)
+		if len(lines) > 0 {
+			c.harm(SurvivingChoices, "changing the keys keeps the account's %s:\n%s", countChoices(lines), strings.Join(lines, "\n"))
+		}
+		return err
+	})
+	if len(c.findings) > before {
+		f := &c.findings[before]
+		f.FollowUp = "if a choice is not yours, then replace it with `" + signedBy("tally account choose-deposit ASSET", account, newKeys) + "`"
+		f.Text += "\nChange the keys first, or a thief can choose again; " + f.FollowUp + "."
+	}
+}
+
+// KeptChoices describes an account's choices after a change of its keys, or returns "" if it has none.
+func KeptChoices(d clearsign.Describer, account crypto.Address) string {
+	switch lines, err := d.ChoiceLines(account); {
+	case err != nil:
+		return fmt.Sprintf("the keys have changed, but the account's choices of a bank could not be read, so check them with `tally account show`: %v", err)
+	case len(lines) > 0:
+		return fmt.Sprintf("the keys have changed, and the account now has %s:\n%s\nReplace any that is not yours with `tally account choose-deposit`.",
+			countChoices(lines), strings.Join(lines, "\n"))
+	}
+	return ""
+}
+
+func countChoices(lines []string) string {
+	return describe.Count(uint64(len(lines)), "choice of a bank", "choices of a bank")
+}
+
+// signedBy adds the flags with which a command acts for owner once it has the given keys.
+func signedBy(command string, owner crypto.Address, keys []ledger.Key) string {
+	command, separator := command+" --from "+owner.String(), " --also-sign "
 	for _, key := range keys {
 		if key.Address != owner { // the --from key signs automatically
 			command, separator = command+separator+key.Address.String(), ","

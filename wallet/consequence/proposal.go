@@ -57,6 +57,7 @@ func (c *checker) support(change validatorChange, actions ledger.ActionList) {
 	}
 	for _, action := range actions {
 		if r, ok := action.(*ledger.RemoveMemberAction); ok {
+			c.checkDeposits(StrandedDeposits, "the removal of "+r.Member.String()+" stops deposit assets", func() error { return c.stoppedDeposits(r.Member) })
 			c.checkHarm(StrandedAccounts, "the removal of "+r.Member.String()+" strands customers or assets", func() error { return c.removal(r.Member) })
 		}
 	}

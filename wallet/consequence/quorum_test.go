@@ -92,7 +92,7 @@ func TestRemovalIsHarmUnlessItStrandsNothing(t *testing.T) {
 		{"malformed", StrandedAccounts, "it is unknown"},
 	} {
 		a := network(4, 4)
-		a["getSponsored"] = c.sponsored
+		a["getSponsored"], a["getParams"] = c.sponsored, wire.Params{Protocol: ledger.ProtocolGrowthLimit}
 		got := a.findings(t, removal)
 		expect(t, got, c.want)
 		expectHarm(t, got, c.harm)

@@ -24,6 +24,7 @@ func (c *checker) suspensions(actions ledger.ActionList) {
 		switch {
 		case net[member] > 0:
 			c.warn("while %s is suspended, any customers that it sponsors can no longer pay, and no other member can adopt them.\n"+
+				"Any deposit assets of the member stop converting, so other banks' customers cannot pay those who have chosen them.\n"+
 				"If only its validator is offline, propose --set-power %[1]s=0 instead: see docs/payments/incidents.md#long-outage-of-a-validator", member)
 		case net[member] < 0:
 			c.warn("after %s is reinstated, the same keys, allowances and holds of its accounts work again.\n"+
