@@ -34,9 +34,16 @@ function objectType(properties, required) {
 
 function declaration(name, schema) {
   if (name === "UnsignedTransaction") return transactionTypes(schema);
+  if (name === "Asset") return assetType(schema);
   if (name === "Amount")
     return "/** A whole number of the asset's smallest unit, below 2^128. */\nexport type Amount = bigint;\n";
   return `${comment(schema.description)}export type ${typeName(name)} = ${typeOf(schema)};\n`;
+}
+
+// src/hidden-supply.ts defines the fields that a node omits.
+function assetType({ properties, required, description }) {
+  const note = `${description} If \`partial\` is true, reading \`supply\` or \`holds\` throws.`;
+  return `${comment(note)}export type Asset = ${objectType(properties, [...required, "supply", "holds"])};\n`;
 }
 
 // The document expresses "exactly one operation" as optional fields with a oneOf constraint.
@@ -76,8 +83,9 @@ function reachable(methods, schemas) {
   return [...names].sort();
 }
 
-// The JSON decoder recognises amounts by field name, so no other field may share such a name.
-function amountFields(schemas) {
+// The JSON decoder recognises amounts by field name, so no other field may share such a name. It has a separate rule for BankPosition.
+function amountFields(names, all) {
+  const schemas = names.filter((name) => name !== "BankPosition").map((name) => all[name]);
   const [amounts, others] = [new Set(), new Set()];
   visit(schemas, ({ properties = {} }) => {
     for (const [name, field] of Object.entries(properties)) (referenced(field) === "Amount" ? amounts : others).add(name);
@@ -104,7 +112,7 @@ export function generate(document) {
     `export type Methods = {\n${methods.map(methodType).join("")}};\n`,
     `/** @internal */\nexport const resultShapes: Record<keyof Methods, { nullable: boolean; fields: string[] }> = {\n${methods.map((method) => resultShape(method, schemas)).join("")}};\n`,
     `/** @internal */\nexport const resultCodes: Record<number, ErrorData["name"]> = {\n${resultCodes(schemas.ResultCode).join("")}};\n`,
-    `/** @internal */\nexport const amountFields = new Set(${JSON.stringify(amountFields(names.map((name) => schemas[name])))});\n`,
+    `/** @internal */\nexport const amountFields = new Set(${JSON.stringify(amountFields(names, schemas))});\n`,
   ].join("\n");
 }
 

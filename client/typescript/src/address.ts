@@ -1,6 +1,8 @@
 import { type Hex, keccak, toHex, utf8 } from "./bytes.js";
 import { invalidArgument } from "./errors.js";
 
+export const zeroAddress = `0x${"0".repeat(40)}`;
+
 /** Returns an address with its EIP-55 checksum. The input must have a correct checksum, or be all in one case. */
 export function parseAddress(text: unknown, what = "the address"): Hex {
   if (typeof text !== "string" || !/^0x[0-9a-fA-F]{40}$/.test(text)) {

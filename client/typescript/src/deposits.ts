@@ -4,9 +4,9 @@ import { blockEnd, blockStart, formatCursor, type Position, parseCursor, shortHa
 import { DefaultStart } from "./deposit-start.js";
 import { CursorPrunedError, invalidArgument, type NodeError, rpcCodes, type TallystickError } from "./errors.js";
 import { hashOfBlock, historyChanged } from "./history-check.js";
-import { HoldReferences } from "./hold-references.js";
+import { HoldReferences, isCapture } from "./hold-references.js";
 import { asNodeError, clearest, type Nodes, retryAfterMs } from "./nodes.js";
-import type { Receipt, Status } from "./openrpc.js";
+import type { Event, Receipt, Status } from "./openrpc.js";
 import { Socket } from "./subscription.js";
 import type { Endpoint } from "./transport.js";
 import { Backoff } from "./waiting.js";
@@ -17,16 +17,17 @@ export interface Deposit {
   id: string;
   /** The explorer's payment ID, such as `P812-4-0`. It is undefined if the API key cannot see the whole transaction. */
   explorerId: string | undefined;
-  type: "transfer" | "issue" | "holdCaptured" | "clawback";
+  /** `paidIn` is a payment or a capture that was converted from another bank's deposit asset. */
+  type: "transfer" | "issue" | "holdCaptured" | "clawback" | "paidIn";
   /** The payer, which is undefined for an issue. It can be another of the followed accounts. */
   from: string | undefined;
   to: string;
-  /** The asset's address. Anyone who can create an asset can send it, so check this field. */
+  /** The address of the asset that was received. Anyone who can create an asset can send it, so check this field. */
   asset: string;
   amount: bigint;
   /** For a captured hold, this is the capture's reference, which is often empty. */
   reference: string;
-  /** The ID of the hold, if the type is `holdCaptured`. */
+  /** The ID of the hold, if the deposit is a capture. Its type is then `holdCaptured` or `paidIn`. */
   hold?: string;
   /**
    * The reference that the hold was created with. Only `client.deposits` sets it. It is undefined, and not empty, if the nodes
@@ -67,27 +68,39 @@ export interface DepositOptions {
 }
 
 const progressIntervalMs = 5_000;
+const holdEvents = /"(holdCreated|holdCaptured|paidIn)"/; // matches every notice that may create or capture a hold
 
 /** Returns a receipt's deposits to the given accounts. A payment to oneself and an amount of zero are not deposits. */
 export function depositsIn(receipt: Receipt, accounts: Iterable<string>): Deposit[] {
   return select(receipt, addressSet(accounts));
 }
 
+// reservesMoved is not a deposit. The payee already has the amount, so a bank that credited it too would pay twice.
+const isCredit = (event: Event) =>
+  event.type === "transfer" ||
+  event.type === "issue" ||
+  event.type === "holdCaptured" ||
+  event.type === "clawback" ||
+  event.type === "paidIn";
+
 function select({ hash, height, index, blockTime, events, partial }: Receipt, accounts: Set<string>): Deposit[] {
   const counts = new Map<string, number>();
   return events.flatMap((event, position) => {
-    if (event.type !== "transfer" && event.type !== "issue" && event.type !== "holdCaptured" && event.type !== "clawback")
-      return [];
+    if (!isCredit(event)) return [];
     const { type, to, asset, amount, reference } = event;
-    const from = "from" in event ? event.from : undefined;
+    const from = type === "paidIn" ? event.payer : type === "issue" ? undefined : event.from;
     if (!accounts.has(to) || from === to || amount === 0n) return [];
     // A bound API key sees only some events, but always all deposits to its accounts. The ID therefore counts only those.
-    const count = counts.get(to) ?? 0;
-    counts.set(to, count + 1);
-    const explorerId = partial ? undefined : `P${height}-${index + 1}-${position}`;
+    // Conversions have a separate count, so that the other IDs equal those from a client that skips paidIn.
+    const series = `${hash}-${to.toLowerCase()}-${type === "paidIn" ? "in" : ""}`;
+    const count = counts.get(series) ?? 0;
+    counts.set(series, count + 1);
+    const hold = isCapture(event) && event.hold;
+    const firstEvent = type === "paidIn" ? position - 2 : position; // a conversion has three events
+    const explorerId = partial ? undefined : `P${height}-${index + 1}-${firstEvent}`;
     return [
       {
-        id: `${hash}-${to.toLowerCase()}-${count}`,
+        id: `${series}${count}`,
         explorerId,
         type,
         from,
@@ -95,7 +108,7 @@ function select({ hash, height, index, blockTime, events, partial }: Receipt, ac
         asset,
         amount,
         reference,
-        ...(event.type === "holdCaptured" && { hold: event.hold }),
+        ...(hold && { hold }),
         hash,
         height,
         blockTime,
@@ -234,7 +247,7 @@ class Follower {
         checked = true;
       }
       const deposits = isNew && receipt ? select(receipt, this.accounts) : [];
-      if (isNew && receipt) await this.holds.complete(receipt, deposits, () => socket.buffered(/"hold(Created|Captured)"/));
+      if (isNew && receipt) await this.holds.complete(receipt, deposits, () => socket.buffered(holdEvents));
       const isDue = deposits.length > 0 || performance.now() - this.#reportedAt >= progressIntervalMs;
       if (isNew && receipt) this.position = { ...cursor, hash: shortHash(receipt.blockHash) };
       else if (isNew && isDue) this.position = { ...cursor, hash: await hashAt(socket, cursor.height) };

@@ -1,7 +1,8 @@
 // Finds the reference of a hold, which the event of its capture lacks.
+import { zeroAddress } from "./address.js";
 import { NodeError, rpcCodes, TallystickError } from "./errors.js";
 import { alternativeTimeoutMs, asNodeError, type Nodes, readRounds, retryAfterMs } from "./nodes.js";
-import type { Receipt } from "./openrpc.js";
+import type { Event, HoldCapturedEvent, PaidInEvent, Receipt } from "./openrpc.js";
 import { isOverload } from "./pacer.js";
 import { type Endpoint, isNotOffered, type Method, type Params, type Result } from "./transport.js";
 import { Backoff, settleAll } from "./waiting.js";
@@ -22,6 +23,10 @@ interface Capture extends Place {
 
 /** A hold's reference, or the reason why a node can never return it. */
 type Answer = { reference: string } | "pruned" | "notOffered";
+
+/** Reports whether an event credits a hold's payee. If the capture converts, that is paidIn, and not holdPaidOut. */
+export const isCapture = (event: Event): event is HoldCapturedEvent | PaidInEvent =>
+  event.type === "holdCaptured" || (event.type === "paidIn" && event.hold !== zeroAddress);
 
 export class HoldReferences {
   // Each hold's reference or, failing that, its earliest known capture. A search starts before that capture, so that a
@@ -92,7 +97,7 @@ export class HoldReferences {
       for (const { height, index, events } of receipts) {
         this.#learn(events, { height, index });
         for (const event of events) {
-          if (event.type !== "holdCaptured" || !this.accounts.has(event.to) || !this.#needsLookup(event.hold)) continue;
+          if (!isCapture(event) || !this.accounts.has(event.to) || !this.#needsLookup(event.hold)) continue;
           yield { height, index, hold: event.hold, to: event.to };
         }
       }
@@ -127,7 +132,7 @@ export class HoldReferences {
       for (const oldest of [...this.#known.keys()].slice(0, maxCached / 2)) this.#known.delete(oldest);
     }
     for (const event of events) {
-      if ((event.type !== "holdCreated" && event.type !== "holdCaptured") || !this.accounts.has(event.to)) continue;
+      if ((event.type !== "holdCreated" && !isCapture(event)) || !this.accounts.has(event.to)) continue;
       const known = this.#known.get(event.hold);
       if (event.type === "holdCreated") this.#known.set(event.hold, event.reference);
       else if (place && typeof known !== "string" && (!known || isBefore(place, known))) this.#known.set(event.hold, place);

@@ -1,6 +1,6 @@
 // Validates a transaction, and converts it to the message of its typed data. The signed digest and the native
 // encoding are both derived from that message.
-import { parseAddress } from "./address.js";
+import { parseAddress, zeroAddress } from "./address.js";
 import { invalidArgument } from "./errors.js";
 import { isObject } from "./json.js";
 import type { UnsignedTransaction } from "./openrpc.js";
@@ -10,7 +10,7 @@ export type Value = string | number | boolean | Value[] | Message;
 export type Message = { [field: string]: Value };
 
 export const zeroHash = `0x${"0".repeat(64)}`;
-const zeroValues: Record<string, unknown> = { address: `0x${"0".repeat(40)}`, string: "", bool: false, uint64: 0 };
+const zeroValues: Record<string, unknown> = { address: zeroAddress, string: "", bool: false, uint64: 0 };
 const roles = ["validator", "issuer", "registrar", "auditor"]; // in the order of their bits
 
 export function toMessage(tx: UnsignedTransaction): { operation: string; message: Message } {

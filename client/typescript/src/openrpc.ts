@@ -80,11 +80,11 @@ export type AdmitMemberAction = {
   nodeIds: NodeIDs;
 };
 
-/** A bounded right that an owner has granted to a spender, as of the latest block's time. `dormant` is present, and true, if the purpose is `issue` and the owner is no longer the issuer: the allowance is unusable unless the asset is handed back. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null. */
+/** A bounded right that an owner has granted to a spender, as of the latest block's time. `dormant` is present, and true, if the purpose is neither `pay` nor `admit`, and the owner is no longer the issuer: the allowance is unusable unless the asset is handed back. `amount` is the limit for each period, or the total limit if `renews` is null. For the purpose `admit`, amounts are numbers of accounts and `asset` is null. For `approve`, `freeze` and `unfreeze`, they are numbers of operations. */
 export type Allowance = {
   owner: Address;
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset: Address | null;
   amount: Amount;
   period: number;
@@ -109,7 +109,7 @@ export type AllowanceFilter = {
 export type AllowanceID = {
   owner: Address;
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset?: Address;
 };
 
@@ -129,13 +129,13 @@ export type Approve = {
   amount: Amount;
 };
 
-/** Lets an account receive a restricted asset. The sender must be the asset's issuer. */
+/** Lets an account receive a restricted asset. The sender must be the asset's issuer or, from protocol 5, have the issuer's `approve` allowance. */
 export type ApproveHolder = {
   asset: Address;
   account: Address;
 };
 
-/** An asset. A cap of 0 means no cap: the supply can reach 2^128 - 1. */
+/** An asset. A cap of 0 means no cap: the supply can reach 2^128 - 1. `supply` and `holds` are omitted, and `partial` is true, if the asset is a deposit asset and the API key is bound to accounts other than its issuer. If `partial` is true, reading `supply` or `holds` throws. */
 export type Asset = {
   asset: Address;
   symbol: AssetSymbol;
@@ -148,6 +148,7 @@ export type Asset = {
   holds: number;
   flags: number;
   status: "active" | "paused" | "pausedByNetwork" | "pausedByBoth" | "retired" | "retiredAndPaused";
+  partial?: boolean;
 };
 
 export type AssetBalance = {
@@ -182,6 +183,14 @@ export type Balance = {
 export type BalancePage = {
   items: Array<AssetBalance>;
   next: string | null;
+};
+
+/** A bank's deposits and reserve after one block. `supply` is that of the deposit asset. `reserve` is the issuer's balance of the reserve asset, including held and frozen amounts. `committed` is the sum of the committed holds. `uncommitted` is the part of the reserve that is not held, frozen or committed, which limits new payments to other banks. */
+export type BankPosition = {
+  supply: Amount;
+  reserve: Amount;
+  committed: Amount;
+  uncommitted: Amount;
 };
 
 /** A block. appHash and resultsHash come from its header, so they describe the state and results of the previous block. */
@@ -272,6 +281,11 @@ export type ChangeIssuer = {
   to: Address;
 };
 
+/** Selects the deposit asset that the sender receives when it is paid in any deposit asset with the same reserve asset. The sender must be an approved, unfrozen holder. Replaces its earlier choice. `validUntil` is required. Needs protocol 5. */
+export type ChooseDeposit = {
+  asset: Address;
+};
+
 /** Moves an asset with the clawback flag from one account to another, even if the funds are frozen. The sender must be the asset's issuer. */
 export type Clawback = {
   asset: Address;
@@ -308,6 +322,15 @@ export type CreateAsset = {
   flags: number;
 };
 
+/** Creates a deposit asset, whose issuer is permanently the sender. The sender's balance of `reserveAsset` settles payments to other banks. `member` must be another account that sponsors the sender, has the issuer role and authorises the operation. Needs protocol 5. */
+export type CreateDeposit = {
+  symbol: AssetSymbol;
+  /** At most 64 bytes of UTF-8, without control characters */
+  name: string;
+  reserveAsset: Address;
+  member: Address;
+};
+
 /** Reserves an amount for the `to` account until expiry. The `from` account must authorise it. */
 export type CreateHold = {
   from: Address;
@@ -328,9 +351,31 @@ export type Cursor = {
   index: number;
 };
 
+/** The bank behind a deposit asset. The asset converts only while `member` is active. `position` is null for a bound API key, unless the key is bound to the issuer. */
+export type Deposit = {
+  asset: Address;
+  issuer: Address;
+  member: Address;
+  memberName: string;
+  reserveAsset: Address;
+  position: BankPosition | null;
+};
+
+/** The deposit asset that an account receives when it is paid in any deposit asset with this reserve asset. */
+export type DepositChoice = {
+  reserveAsset: Address;
+  asset: Address;
+};
+
+/** A page of choices. `next` is the cursor of the following page, or null on the last page. */
+export type DepositChoicePage = {
+  items: Array<DepositChoice>;
+  next: string | null;
+};
+
 /** The data of every error. `name` is stable, and `code` is the ledger's result code. After a timeout, `hash` identifies the awaited transaction. After a nonce conflict, the `hash` field identifies the transaction that already uses the nonce. `leg` (an index into legs, from 0) and `address` identify the cause of a rejection, if a single leg or address is responsible. */
 export type ErrorData = {
-  name: "parseError" | "invalidRequest" | "batchTooLarge" | "requestTooLarge" | "methodNotFound" | "invalidParams" | "executionReverted" | "transactionTimeout" | "alreadyKnown" | "tooManyLogs" | "subscriptionNotFound" | "filterNotFound" | "tooManyFilters" | "tooManyWaitingInBatch" | "responseTooLarge" | "webSocketOnly" | "keyMissing" | "keyUnknown" | "scopeMissing" | "notPermitted" | "unknownHeight" | "noSuchAsset" | "notKept" | "blockPruned" | "tooManySubscriptions" | "lagging" | "timeout" | "busy" | "rateLimited" | "poolFull" | "accountQuota" | "memberQuota" | "catchingUp" | "halted" | "notYetProvable" | "requestTimeout" | "shuttingDown" | "cancelled" | "internal" | "predecessor" | "notRetained" | "reasonWithheld" | "malformed" | "tooLarge" | "unsupportedType" | "wrongNetwork" | "unsupportedCall" | "inexactValue" | "amountOutOfRange" | "limitExceeded" | "invalidField" | "zeroAmount" | "unlimitedAllowance" | "unknownSender" | "senderInactive" | "nonceSpent" | "nonceTooLow" | "nonceTooHigh" | "expired" | "tooManySignatures" | "invalidSignature" | "signatureOrder" | "unauthorized" | "superfluousSignature" | "lifetimeRequired" | "lifetimeTooLong" | "duplicateNonce" | "blockLimit" | "keylessRecipient" | "unknownAsset" | "notIssuer" | "assetPaused" | "assetNotPaused" | "sourceInactive" | "recipientIsAsset" | "recipientNotAdmitted" | "recipientInactive" | "newAccountLimit" | "insufficientBalance" | "capExceeded" | "symbolTaken" | "addressTaken" | "unsupportedFlags" | "authorityUnchanged" | "notMember" | "missingRole" | "unknownAccount" | "notOwnAccount" | "adminAccount" | "accountExists" | "accountIsAsset" | "accountClosed" | "accountFrozen" | "accountNotFrozen" | "accountHasBalances" | "accountHasHolds" | "assetRetired" | "assetHasHolds" | "settlementAsset" | "notFreezable" | "notClawback" | "notRestricted" | "unknownHolder" | "holderApproved" | "holderNotApproved" | "holderFrozen" | "holderNotFrozen" | "frozenUnchanged" | "metadataUnchanged" | "recipientNotApproved" | "recipientFrozen" | "sourceFrozen" | "balanceFrozen" | "newIssuerInactive" | "notIssuerMember" | "unknownHold" | "holdDue" | "notHoldParty" | "captorInactive" | "exceedsHold" | "expiryPassed" | "expiryTooFar" | "holdTaken" | "tooManyProposals" | "unknownProposal" | "proposalClosed" | "alreadyVoted" | "notProposer" | "memberExists" | "memberNameTaken" | "unknownMember" | "memberStatus" | "lastMember" | "lastValidator" | "keyUsed" | "keyCooldown" | "noConsensusKey" | "parameterRange" | "upgradeScheduled" | "noUpgrade" | "upgradeVersion" | "upgradeHeight" | "delayTooShort" | "noChange" | "adminUnfit" | "tooManyMembers" | "noNodes" | "oddPower" | "memberNotActive" | "memberUnconfirmed" | "recoveryPending" | "noRecovery" | "unknownAllowance" | "payeeNotPermitted" | "exceedsAllowance" | "spenderFrozen" | "invalidSpender" | "allowanceTooLong" | "tooManyAllowances" | "allowanceHasTerms" | "growthLimit" | "proposalLimit";
+  name: "parseError" | "invalidRequest" | "batchTooLarge" | "requestTooLarge" | "methodNotFound" | "invalidParams" | "executionReverted" | "transactionTimeout" | "alreadyKnown" | "tooManyLogs" | "subscriptionNotFound" | "filterNotFound" | "tooManyFilters" | "tooManyWaitingInBatch" | "responseTooLarge" | "webSocketOnly" | "keyMissing" | "keyUnknown" | "scopeMissing" | "notPermitted" | "unknownHeight" | "noSuchAsset" | "notKept" | "blockPruned" | "tooManySubscriptions" | "lagging" | "timeout" | "busy" | "rateLimited" | "poolFull" | "accountQuota" | "memberQuota" | "catchingUp" | "halted" | "notYetProvable" | "requestTimeout" | "shuttingDown" | "cancelled" | "internal" | "predecessor" | "notRetained" | "reasonWithheld" | "malformed" | "tooLarge" | "unsupportedType" | "wrongNetwork" | "unsupportedCall" | "inexactValue" | "amountOutOfRange" | "limitExceeded" | "invalidField" | "zeroAmount" | "unlimitedAllowance" | "unknownSender" | "senderInactive" | "nonceSpent" | "nonceTooLow" | "nonceTooHigh" | "expired" | "tooManySignatures" | "invalidSignature" | "signatureOrder" | "unauthorized" | "superfluousSignature" | "lifetimeRequired" | "lifetimeTooLong" | "duplicateNonce" | "blockLimit" | "keylessRecipient" | "unknownAsset" | "notIssuer" | "assetPaused" | "assetNotPaused" | "sourceInactive" | "recipientIsAsset" | "recipientNotAdmitted" | "recipientInactive" | "newAccountLimit" | "insufficientBalance" | "capExceeded" | "symbolTaken" | "addressTaken" | "unsupportedFlags" | "authorityUnchanged" | "notMember" | "missingRole" | "unknownAccount" | "notOwnAccount" | "adminAccount" | "accountExists" | "accountIsAsset" | "accountClosed" | "accountFrozen" | "accountNotFrozen" | "accountHasBalances" | "accountHasHolds" | "assetRetired" | "assetHasHolds" | "settlementAsset" | "notFreezable" | "notClawback" | "notRestricted" | "unknownHolder" | "holderApproved" | "holderNotApproved" | "holderFrozen" | "holderNotFrozen" | "frozenUnchanged" | "metadataUnchanged" | "recipientNotApproved" | "recipientFrozen" | "sourceFrozen" | "balanceFrozen" | "newIssuerInactive" | "notIssuerMember" | "unknownHold" | "holdDue" | "notHoldParty" | "captorInactive" | "exceedsHold" | "expiryPassed" | "expiryTooFar" | "holdTaken" | "tooManyProposals" | "unknownProposal" | "proposalClosed" | "alreadyVoted" | "notProposer" | "memberExists" | "memberNameTaken" | "unknownMember" | "memberStatus" | "lastMember" | "lastValidator" | "keyUsed" | "keyCooldown" | "noConsensusKey" | "parameterRange" | "upgradeScheduled" | "noUpgrade" | "upgradeVersion" | "upgradeHeight" | "delayTooShort" | "noChange" | "adminUnfit" | "tooManyMembers" | "noNodes" | "oddPower" | "memberNotActive" | "memberUnconfirmed" | "recoveryPending" | "noRecovery" | "unknownAllowance" | "payeeNotPermitted" | "exceedsAllowance" | "spenderFrozen" | "invalidSpender" | "allowanceTooLong" | "tooManyAllowances" | "allowanceHasTerms" | "growthLimit" | "proposalLimit" | "reserveIsDeposit" | "notDeposit" | "depositIssuer" | "bankCannotReceive" | "bankCannotSettle" | "issuerIsAdmin";
   code?: ResultCode;
   hint?: string;
   hash?: Hash;
@@ -342,7 +387,7 @@ export type ErrorData = {
 };
 
 /** One effect of a transaction. Every balance can be rebuilt from events alone. */
-export type Event = TransferEvent | IssueEvent | RedeemEvent | AssetCreatedEvent | AssetPausedEvent | AssetResumedEvent | AccountCreatedEvent | AccountAdmittedEvent | AccountFrozenEvent | AccountUnfrozenEvent | AccountClosedEvent | AuthorityChangedEvent | AssetRetiredEvent | IssuerChangedEvent | MetadataChangedEvent | HolderApprovedEvent | HolderRevokedEvent | HolderFrozenEvent | HolderUnfrozenEvent | BalanceFrozenEvent | ClawbackEvent | HoldCreatedEvent | HoldCapturedEvent | HoldReleasedEvent | MemberAdmittedEvent | MemberSuspendedEvent | MemberReinstatedEvent | MemberRemovedEvent | RolesChangedEvent | PowerChangedEvent | ValidatorKeyChangedEvent | NodesChangedEvent | ValidatorPunishedEvent | ProposalCreatedEvent | VoteCastEvent | ProposalEndedEvent | ParameterChangedEvent | AssetPausedByNetworkEvent | AssetResumedByNetworkEvent | UpgradeScheduledEvent | UpgradeCancelledEvent | UpgradeAppliedEvent | ResolutionEvent | ProposalPassedEvent | ThresholdChangedEvent | PowerMovedEvent | AllowanceGrantedEvent | AllowanceUsedEvent | AllowanceEndedEvent | RecoveryStartedEvent | RecoveryPostponedEvent | RecoveryEndedEvent;
+export type Event = TransferEvent | IssueEvent | RedeemEvent | AssetCreatedEvent | AssetPausedEvent | AssetResumedEvent | AccountCreatedEvent | AccountAdmittedEvent | AccountFrozenEvent | AccountUnfrozenEvent | AccountClosedEvent | AuthorityChangedEvent | AssetRetiredEvent | IssuerChangedEvent | MetadataChangedEvent | HolderApprovedEvent | HolderRevokedEvent | HolderFrozenEvent | HolderUnfrozenEvent | BalanceFrozenEvent | ClawbackEvent | HoldCreatedEvent | HoldCapturedEvent | HoldReleasedEvent | MemberAdmittedEvent | MemberSuspendedEvent | MemberReinstatedEvent | MemberRemovedEvent | RolesChangedEvent | PowerChangedEvent | ValidatorKeyChangedEvent | NodesChangedEvent | ValidatorPunishedEvent | ProposalCreatedEvent | VoteCastEvent | ProposalEndedEvent | ParameterChangedEvent | AssetPausedByNetworkEvent | AssetResumedByNetworkEvent | UpgradeScheduledEvent | UpgradeCancelledEvent | UpgradeAppliedEvent | ResolutionEvent | ProposalPassedEvent | ThresholdChangedEvent | PowerMovedEvent | AllowanceGrantedEvent | AllowanceUsedEvent | AllowanceEndedEvent | RecoveryStartedEvent | RecoveryPostponedEvent | RecoveryEndedEvent | DepositCreatedEvent | DepositChosenEvent | PaidOutEvent | HoldPaidOutEvent | ReservesMovedEvent | PaidInEvent | HoldCommittedEvent;
 
 export type AccountAdmittedEvent = {
   type: "accountAdmitted";
@@ -381,7 +426,7 @@ export type AllowanceEndedEvent = {
   type: "allowanceEnded";
   owner: Address;
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset: Address;
   cause: "revoked" | "expired" | "exhausted" | "recovered";
 };
@@ -390,7 +435,7 @@ export type AllowanceGrantedEvent = {
   type: "allowanceGranted";
   owner: Address;
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset: Address;
   amount: Amount;
   period: number;
@@ -407,7 +452,7 @@ export type AllowanceUsedEvent = {
   type: "allowanceUsed";
   owner: Address;
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset: Address;
   amount: Amount;
   spent: Amount;
@@ -480,6 +525,19 @@ export type ClawbackEvent = {
   reference: string;
 };
 
+export type DepositChosenEvent = {
+  type: "depositChosen";
+  account: Address;
+  asset: Address;
+};
+
+export type DepositCreatedEvent = {
+  type: "depositCreated";
+  asset: Address;
+  member: Address;
+  reserveAsset: Address;
+};
+
 export type HoldCapturedEvent = {
   type: "holdCaptured";
   hold: Address;
@@ -491,6 +549,14 @@ export type HoldCapturedEvent = {
   reference: string;
 };
 
+export type HoldCommittedEvent = {
+  type: "holdCommitted";
+  hold: Address;
+  from: Address;
+  to: Address;
+  asset: Address;
+};
+
 export type HoldCreatedEvent = {
   type: "holdCreated";
   hold: Address;
@@ -500,6 +566,17 @@ export type HoldCreatedEvent = {
   asset: Address;
   amount: Amount;
   expiry: number;
+  /** At most 35 bytes of UTF-8, without control characters */
+  reference: string;
+};
+
+export type HoldPaidOutEvent = {
+  type: "holdPaidOut";
+  hold: Address;
+  from: Address;
+  payee: Address;
+  asset: Address;
+  amount: Amount;
   /** At most 35 bytes of UTF-8, without control characters */
   reference: string;
 };
@@ -600,6 +677,27 @@ export type NodesChangedEvent = {
   nodes: string;
 };
 
+export type PaidInEvent = {
+  type: "paidIn";
+  payer: Address;
+  to: Address;
+  asset: Address;
+  amount: Amount;
+  /** At most 35 bytes of UTF-8, without control characters */
+  reference: string;
+  hold: Address;
+};
+
+export type PaidOutEvent = {
+  type: "paidOut";
+  from: Address;
+  payee: Address;
+  asset: Address;
+  amount: Amount;
+  /** At most 35 bytes of UTF-8, without control characters */
+  reference: string;
+};
+
 export type ParameterChangedEvent = {
   type: "parameterChanged";
   /** At most 64 bytes of UTF-8, without control characters */
@@ -671,6 +769,16 @@ export type RedeemEvent = {
   amount: Amount;
   /** At most 35 bytes of UTF-8, without control characters */
   reference: string;
+};
+
+export type ReservesMovedEvent = {
+  type: "reservesMoved";
+  from: Address;
+  to: Address;
+  asset: Address;
+  amount: Amount;
+  payer: Address;
+  payee: Address;
 };
 
 export type ResolutionEvent = {
@@ -766,7 +874,7 @@ export type FreezeAccountAction = {
   reference?: string;
 };
 
-/** Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. The sender must be the asset's issuer. */
+/** Sets the amount of a freezable asset that an account must keep available; 0 removes the freeze. The sender must be the asset's issuer or, from protocol 5, have the issuer's `freeze` allowance. Lowering the amount needs its `unfreeze` allowance instead. */
 export type FreezeBalance = {
   asset: Address;
   account: Address;
@@ -775,7 +883,7 @@ export type FreezeBalance = {
   reference?: string;
 };
 
-/** Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer. */
+/** Stops an account from spending and receiving a freezable asset. The sender must be the asset's issuer or, from protocol 5, have the issuer's `freeze` allowance. */
 export type FreezeHolder = {
   asset: Address;
   account: Address;
@@ -791,10 +899,10 @@ export type FullReceiptProof = {
   receipt: ReceiptProof;
 };
 
-/** Lets the spender pay from the sender's balance, issue the sender's asset, or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), every calendar month in UTC if `monthly` is true, or never. Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. Replaces an allowance with the same spender, purpose and asset. Needs protocol 3. */
+/** Lets the spender pay from the sender's balance, issue the sender's asset, or admit accounts for the sender's member. The amount renews every `period` seconds (at least 60), every calendar month in UTC if `monthly` is true, or never. Either `anyPayee` or `payees`, in ascending order, is required. `asset` is omitted for `admit`. Replaces an allowance with the same spender, purpose and asset. Needs protocol 3. From protocol 5, the purposes `redeem`, `approve`, `freeze` and `unfreeze` let the spender send the issuer's own operations. */
 export type GrantAllowance = {
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset?: Address;
   amount: Amount;
   period?: number;
@@ -971,7 +1079,7 @@ export type NoticeError = {
   data: ErrorData;
 };
 
-/** An open hold and its remaining amount. At expiry (Unix seconds), the remainder returns to the payer automatically. */
+/** An open hold and its remaining amount. At expiry (Unix seconds), the remainder returns to the payer automatically. `committed` is present, and true, if the payer's bank has committed its reserves to the remainder. */
 export type OpenHold = {
   hold: Address;
   from: Address;
@@ -983,6 +1091,7 @@ export type OpenHold = {
   expiry: number;
   /** At most 35 bytes of UTF-8, without control characters */
   reference: string;
+  committed?: boolean;
 };
 
 /** The outcome of a transaction: `paid`, `failed` or `unknown`. The reason for `paid` is `applied`. The reason for `failed` is `refused`, `nonceSpent`, `expired` or `nonceSkipped`. The reason for `unknown` is `open`, `notRetained` or `predecessor`. `receipt` belongs to the transaction that spent the nonce; if the reason is `nonceSpent`, that is a different transaction. */
@@ -1068,7 +1177,7 @@ export type PendingItem = {
   bodyHash: Hash;
   sender: Address;
   nonce: Nonce;
-  kind: "transfer" | "createAsset" | "issue" | "redeem" | "pauseAsset" | "resumeAsset" | "setKeys" | "admitAccount" | "freezeAccount" | "unfreezeAccount" | "closeAccount" | "retireAsset" | "changeIssuer" | "setMetadata" | "approveHolder" | "revokeHolder" | "freezeHolder" | "unfreezeHolder" | "freezeBalance" | "clawback" | "createHold" | "captureHold" | "releaseHold" | "settle" | "propose" | "castVote" | "withdrawProposal" | "rotateValidatorKey" | "setNodes" | "grantAllowance" | "revokeAllowance" | "revokeAllAllowances" | "approve" | "transferFrom" | "issueFor" | "admitFor" | "proposeRecovery" | "cancelRecovery";
+  kind: "transfer" | "createAsset" | "issue" | "redeem" | "pauseAsset" | "resumeAsset" | "setKeys" | "admitAccount" | "freezeAccount" | "unfreezeAccount" | "closeAccount" | "retireAsset" | "changeIssuer" | "setMetadata" | "approveHolder" | "revokeHolder" | "freezeHolder" | "unfreezeHolder" | "freezeBalance" | "clawback" | "createHold" | "captureHold" | "releaseHold" | "settle" | "propose" | "castVote" | "withdrawProposal" | "rotateValidatorKey" | "setNodes" | "grantAllowance" | "revokeAllowance" | "revokeAllAllowances" | "approve" | "transferFrom" | "issueFor" | "admitFor" | "proposeRecovery" | "cancelRecovery" | "createDeposit" | "chooseDeposit";
   validUntil: number;
   sizeBytes: number;
   waitingMs: number;
@@ -1242,7 +1351,7 @@ export type Receipt = {
   blockTime: number;
   sender: Address;
   nonce: Nonce;
-  kind: "transfer" | "createAsset" | "issue" | "redeem" | "pauseAsset" | "resumeAsset" | "setKeys" | "admitAccount" | "freezeAccount" | "unfreezeAccount" | "closeAccount" | "retireAsset" | "changeIssuer" | "setMetadata" | "approveHolder" | "revokeHolder" | "freezeHolder" | "unfreezeHolder" | "freezeBalance" | "clawback" | "createHold" | "captureHold" | "releaseHold" | "settle" | "propose" | "castVote" | "withdrawProposal" | "rotateValidatorKey" | "setNodes" | "grantAllowance" | "revokeAllowance" | "revokeAllAllowances" | "approve" | "transferFrom" | "issueFor" | "admitFor" | "proposeRecovery" | "cancelRecovery";
+  kind: "transfer" | "createAsset" | "issue" | "redeem" | "pauseAsset" | "resumeAsset" | "setKeys" | "admitAccount" | "freezeAccount" | "unfreezeAccount" | "closeAccount" | "retireAsset" | "changeIssuer" | "setMetadata" | "approveHolder" | "revokeHolder" | "freezeHolder" | "unfreezeHolder" | "freezeBalance" | "clawback" | "createHold" | "captureHold" | "releaseHold" | "settle" | "propose" | "castVote" | "withdrawProposal" | "rotateValidatorKey" | "setNodes" | "grantAllowance" | "revokeAllowance" | "revokeAllAllowances" | "approve" | "transferFrom" | "issueFor" | "admitFor" | "proposeRecovery" | "cancelRecovery" | "createDeposit" | "chooseDeposit";
   code: ResultCode;
   status: "applied" | "refused";
   message: string;
@@ -1284,7 +1393,7 @@ export type Recovery = {
   effect: number;
 };
 
-/** Destroys an amount of an asset; the sender must be its issuer, and the `from` account must authorise it. */
+/** Destroys an amount of an asset, which the `from` account must authorise. The sender must be the asset's issuer or, from protocol 5, have the issuer's `redeem` allowance. */
 export type Redeem = {
   asset: Address;
   from: Address;
@@ -1322,8 +1431,8 @@ export type ResolutionAction = {
   hash: Hash;
 };
 
-/** The ledger's result code: 0 applied, 1 malformed, 2 tooLarge, 3 unsupportedType, 4 wrongNetwork, 5 unsupportedCall, 6 inexactValue, 7 amountOutOfRange, 8 limitExceeded, 9 invalidField, 10 zeroAmount, 11 unlimitedAllowance, 20 unknownSender, 21 senderInactive, 22 nonceSpent, 23 nonceTooLow, 24 nonceTooHigh, 25 expired, 26 tooManySignatures, 27 invalidSignature, 28 signatureOrder, 29 unauthorized, 30 superfluousSignature, 31 lifetimeRequired, 32 lifetimeTooLong, 33 duplicateNonce, 34 blockLimit, 40 keylessRecipient, 100 unknownAsset, 101 notIssuer, 102 assetPaused, 103 assetNotPaused, 104 sourceInactive, 105 recipientIsAsset, 106 recipientNotAdmitted, 107 recipientInactive, 108 newAccountLimit, 109 insufficientBalance, 110 capExceeded, 111 symbolTaken, 112 addressTaken, 113 unsupportedFlags, 120 authorityUnchanged, 121 notMember, 122 missingRole, 123 unknownAccount, 124 notOwnAccount, 125 adminAccount, 126 accountExists, 127 accountIsAsset, 128 accountClosed, 129 accountFrozen, 130 accountNotFrozen, 131 accountHasBalances, 132 accountHasHolds, 140 assetRetired, 141 assetHasHolds, 142 settlementAsset, 143 notFreezable, 144 notClawback, 145 notRestricted, 146 unknownHolder, 147 holderApproved, 148 holderNotApproved, 149 holderFrozen, 150 holderNotFrozen, 151 frozenUnchanged, 152 metadataUnchanged, 153 recipientNotApproved, 154 recipientFrozen, 155 sourceFrozen, 156 balanceFrozen, 157 newIssuerInactive, 158 notIssuerMember, 160 unknownHold, 161 holdDue, 162 notHoldParty, 163 captorInactive, 164 exceedsHold, 165 expiryPassed, 166 expiryTooFar, 167 holdTaken, 180 tooManyProposals, 181 unknownProposal, 182 proposalClosed, 183 alreadyVoted, 184 notProposer, 185 memberExists, 186 memberNameTaken, 187 unknownMember, 188 memberStatus, 189 lastMember, 190 lastValidator, 191 keyUsed, 192 keyCooldown, 193 noConsensusKey, 194 parameterRange, 195 upgradeScheduled, 196 noUpgrade, 197 upgradeVersion, 198 upgradeHeight, 199 delayTooShort, 200 noChange, 201 adminUnfit, 202 tooManyMembers, 203 noNodes, 204 oddPower, 205 memberNotActive, 206 memberUnconfirmed, 207 recoveryPending, 208 noRecovery, 220 unknownAllowance, 221 payeeNotPermitted, 222 exceedsAllowance, 223 spenderFrozen, 224 invalidSpender, 225 allowanceTooLong, 226 tooManyAllowances, 227 allowanceHasTerms, 240 growthLimit, 241 proposalLimit */
-export type ResultCode = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 20 | 21 | 22 | 23 | 24 | 25 | 26 | 27 | 28 | 29 | 30 | 31 | 32 | 33 | 34 | 40 | 100 | 101 | 102 | 103 | 104 | 105 | 106 | 107 | 108 | 109 | 110 | 111 | 112 | 113 | 120 | 121 | 122 | 123 | 124 | 125 | 126 | 127 | 128 | 129 | 130 | 131 | 132 | 140 | 141 | 142 | 143 | 144 | 145 | 146 | 147 | 148 | 149 | 150 | 151 | 152 | 153 | 154 | 155 | 156 | 157 | 158 | 160 | 161 | 162 | 163 | 164 | 165 | 166 | 167 | 180 | 181 | 182 | 183 | 184 | 185 | 186 | 187 | 188 | 189 | 190 | 191 | 192 | 193 | 194 | 195 | 196 | 197 | 198 | 199 | 200 | 201 | 202 | 203 | 204 | 205 | 206 | 207 | 208 | 220 | 221 | 222 | 223 | 224 | 225 | 226 | 227 | 240 | 241;
+/** The ledger's result code: 0 applied, 1 malformed, 2 tooLarge, 3 unsupportedType, 4 wrongNetwork, 5 unsupportedCall, 6 inexactValue, 7 amountOutOfRange, 8 limitExceeded, 9 invalidField, 10 zeroAmount, 11 unlimitedAllowance, 20 unknownSender, 21 senderInactive, 22 nonceSpent, 23 nonceTooLow, 24 nonceTooHigh, 25 expired, 26 tooManySignatures, 27 invalidSignature, 28 signatureOrder, 29 unauthorized, 30 superfluousSignature, 31 lifetimeRequired, 32 lifetimeTooLong, 33 duplicateNonce, 34 blockLimit, 40 keylessRecipient, 100 unknownAsset, 101 notIssuer, 102 assetPaused, 103 assetNotPaused, 104 sourceInactive, 105 recipientIsAsset, 106 recipientNotAdmitted, 107 recipientInactive, 108 newAccountLimit, 109 insufficientBalance, 110 capExceeded, 111 symbolTaken, 112 addressTaken, 113 unsupportedFlags, 120 authorityUnchanged, 121 notMember, 122 missingRole, 123 unknownAccount, 124 notOwnAccount, 125 adminAccount, 126 accountExists, 127 accountIsAsset, 128 accountClosed, 129 accountFrozen, 130 accountNotFrozen, 131 accountHasBalances, 132 accountHasHolds, 140 assetRetired, 141 assetHasHolds, 142 settlementAsset, 143 notFreezable, 144 notClawback, 145 notRestricted, 146 unknownHolder, 147 holderApproved, 148 holderNotApproved, 149 holderFrozen, 150 holderNotFrozen, 151 frozenUnchanged, 152 metadataUnchanged, 153 recipientNotApproved, 154 recipientFrozen, 155 sourceFrozen, 156 balanceFrozen, 157 newIssuerInactive, 158 notIssuerMember, 160 unknownHold, 161 holdDue, 162 notHoldParty, 163 captorInactive, 164 exceedsHold, 165 expiryPassed, 166 expiryTooFar, 167 holdTaken, 180 tooManyProposals, 181 unknownProposal, 182 proposalClosed, 183 alreadyVoted, 184 notProposer, 185 memberExists, 186 memberNameTaken, 187 unknownMember, 188 memberStatus, 189 lastMember, 190 lastValidator, 191 keyUsed, 192 keyCooldown, 193 noConsensusKey, 194 parameterRange, 195 upgradeScheduled, 196 noUpgrade, 197 upgradeVersion, 198 upgradeHeight, 199 delayTooShort, 200 noChange, 201 adminUnfit, 202 tooManyMembers, 203 noNodes, 204 oddPower, 205 memberNotActive, 206 memberUnconfirmed, 207 recoveryPending, 208 noRecovery, 220 unknownAllowance, 221 payeeNotPermitted, 222 exceedsAllowance, 223 spenderFrozen, 224 invalidSpender, 225 allowanceTooLong, 226 tooManyAllowances, 227 allowanceHasTerms, 240 growthLimit, 241 proposalLimit, 250 reserveIsDeposit, 251 notDeposit, 252 depositIssuer, 253 bankCannotReceive, 254 bankCannotSettle, 255 issuerIsAdmin */
+export type ResultCode = 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 20 | 21 | 22 | 23 | 24 | 25 | 26 | 27 | 28 | 29 | 30 | 31 | 32 | 33 | 34 | 40 | 100 | 101 | 102 | 103 | 104 | 105 | 106 | 107 | 108 | 109 | 110 | 111 | 112 | 113 | 120 | 121 | 122 | 123 | 124 | 125 | 126 | 127 | 128 | 129 | 130 | 131 | 132 | 140 | 141 | 142 | 143 | 144 | 145 | 146 | 147 | 148 | 149 | 150 | 151 | 152 | 153 | 154 | 155 | 156 | 157 | 158 | 160 | 161 | 162 | 163 | 164 | 165 | 166 | 167 | 180 | 181 | 182 | 183 | 184 | 185 | 186 | 187 | 188 | 189 | 190 | 191 | 192 | 193 | 194 | 195 | 196 | 197 | 198 | 199 | 200 | 201 | 202 | 203 | 204 | 205 | 206 | 207 | 208 | 220 | 221 | 222 | 223 | 224 | 225 | 226 | 227 | 240 | 241 | 250 | 251 | 252 | 253 | 254 | 255;
 
 /** Resumes a paused asset; the sender must be its issuer. */
 export type ResumeAsset = {
@@ -1346,11 +1455,11 @@ export type RevokeAllAllowances = Record<string, never>;
 /** Ends one of the sender's allowances. Needs protocol 3. */
 export type RevokeAllowance = {
   spender: Address;
-  purpose: "pay" | "issue" | "admit";
+  purpose: "pay" | "issue" | "admit" | "redeem" | "approve" | "freeze" | "unfreeze";
   asset?: Address;
 };
 
-/** Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer. */
+/** Revokes a holder's approval; the account keeps its balance. The sender must be the asset's issuer or, from protocol 5, have the issuer's `approve` allowance. */
 export type RevokeHolder = {
   asset: Address;
   account: Address;
@@ -1565,7 +1674,7 @@ export type UnfreezeAccountAction = {
   reference?: string;
 };
 
-/** Reverses freezeHolder; the sender must be the asset's issuer. */
+/** Reverses freezeHolder. The sender must be the asset's issuer or, from protocol 5, have the issuer's `unfreeze` allowance. */
 export type UnfreezeHolder = {
   asset: Address;
   account: Address;
@@ -1615,6 +1724,8 @@ export type Operations = {
   admitFor: AdmitFor;
   proposeRecovery: ProposeRecovery;
   cancelRecovery: CancelRecovery;
+  createDeposit: CreateDeposit;
+  chooseDeposit: ChooseDeposit;
 };
 
 /** One operation, keyed by its name. */
@@ -1705,6 +1816,10 @@ export type Methods = {
   ledger_getHolder: { params: [asset: Address, account: Address]; result: Holder };
   /** Get the URI and hash of an asset's terms. */
   ledger_getMetadata: { params: [asset: Address]; result: Metadata };
+  /** Get a deposit asset's bank, with its supply, reserve and committed reserves. */
+  ledger_getDeposit: { params: [asset: Address]; result: Deposit | null };
+  /** List the deposit assets that an account has chosen to receive, sorted by reserve asset. */
+  ledger_listDepositChoices: { params: [account: Address, page?: Page]; result: DepositChoicePage };
   /** Get an allowance with its terms and remaining amount. */
   ledger_getAllowance: { params: [allowance: AllowanceID]; result: Allowance | null };
   /** List the allowances that an owner has granted or a spender has received. */
@@ -1764,12 +1879,14 @@ export const resultShapes: Record<keyof Methods, { nullable: boolean; fields: st
   ledger_getAccountInfo: { nullable: true, fields: ["address","status","nextNonce","member"] },
   ledger_listBalances: { nullable: false, fields: ["items","next"] },
   ledger_getBalance: { nullable: false, fields: ["available","held"] },
-  ledger_getAsset: { nullable: true, fields: ["asset","symbol","name","decimals","issuer","cap","supply","holds","flags","status"] },
+  ledger_getAsset: { nullable: true, fields: ["asset","symbol","name","decimals","issuer","cap","flags","status"] },
   ledger_listAssets: { nullable: false, fields: ["items","next"] },
   ledger_getAuthority: { nullable: true, fields: ["account","threshold","keys","holds"] },
   ledger_getHold: { nullable: true, fields: ["hold","from","to","arbiter","asset","amount","expiry","reference"] },
   ledger_getHolder: { nullable: false, fields: ["asset","account","approved","frozen","frozenAmount"] },
   ledger_getMetadata: { nullable: false, fields: ["asset","uri","hash"] },
+  ledger_getDeposit: { nullable: true, fields: ["asset","issuer","member","memberName","reserveAsset","position"] },
+  ledger_listDepositChoices: { nullable: false, fields: ["items","next"] },
   ledger_getAllowance: { nullable: true, fields: ["owner","spender","purpose","asset","amount","period","monthly","anyPayee","payees","expiry","spent","remaining","renews"] },
   ledger_listAllowances: { nullable: false, fields: ["items","next"] },
   ledger_listMembers: { nullable: false, fields: ["items","next"] },
@@ -1914,6 +2031,12 @@ export const resultCodes: Record<number, ErrorData["name"]> = {
   227: "allowanceHasTerms",
   240: "growthLimit",
   241: "proposalLimit",
+  250: "reserveIsDeposit",
+  251: "notDeposit",
+  252: "depositIssuer",
+  253: "bankCannotReceive",
+  254: "bankCannotSettle",
+  255: "issuerIsAdmin",
 };
 
 /** @internal */

@@ -74,6 +74,8 @@ const operations: Record<keyof Operations, string> = {
   admitFor: "address owner,address account",
   proposeRecovery: "address member,uint64 threshold,Key[] keys,uint64 votingPeriod,uint64 delay",
   cancelRecovery: "",
+  createDeposit: "string symbol,string name,address reserveAsset,address member",
+  chooseDeposit: "address asset",
 };
 
 export const operationNames = Object.keys(operations);

@@ -1,6 +1,7 @@
 // JSON-RPC over HTTP with one node.
 import { concat } from "./bytes.js";
 import { invalidArgument, messageOf, NodeError, rpcCodes } from "./errors.js";
+import { guardHiddenSupply } from "./hidden-supply.js";
 import { isObject, parseJson, stringifyJson } from "./json.js";
 import { type Methods, type NoticeError, resultShapes } from "./openrpc.js";
 import { Pacer } from "./pacer.js";
@@ -78,6 +79,7 @@ export class Endpoint {
     const { nullable, fields } = resultShapes[method];
     const valid = result === null ? nullable : fields.every((field) => isObject(result) && field in result);
     if (!valid || lacksWarnings(method, result)) throw this.invalidAnswer(`the result of ${method} is incomplete`);
+    guardHiddenSupply(method, result);
     return result as Result<M>;
   }
 

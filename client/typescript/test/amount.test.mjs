@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { formatAmount, parseAmount } from "@tallystick/client";
+import { formatAmount, parseAmount, parseJson } from "@tallystick/client";
 
 test("amounts are parsed and formatted exactly", () => {
   for (const [text, decimals, amount] of [
@@ -42,4 +42,10 @@ test("an ambiguous, inexact or oversized amount is rejected", () => {
   }
   for (const decimals of [undefined, -1, 1.5, 19]) assert.throws(() => parseAmount("1", decimals), { code: "invalidArgument" });
   assert.throws(() => formatAmount(12.34, 2), { code: "invalidArgument" });
+});
+
+test("a position's fields are amounts, and other fields with their names are not", () => {
+  const position = parseJson('{"supply":"4","reserve":"3","committed":"2","uncommitted":"1"}');
+  assert.deepEqual(position, { supply: 4n, reserve: 3n, committed: 2n, uncommitted: 1n });
+  assert.deepEqual(parseJson('{"committed":true,"reserve":"3"}'), { committed: true, reserve: "3" });
 });

@@ -15,12 +15,12 @@ const created = (...holds) => ({
 const refuse = (code, name) => Promise.reject({ code, data: { name } });
 
 // serveCaptures sends the notices before it confirms the subscription, so that all have arrived when the client starts to read.
-async function serveCaptures(t, perReceipt) {
+async function serveCaptures(t, perReceipt, type = "holdCaptured") {
   const server = new WebSocketServer({ host: "127.0.0.1", port: 0 }).on("connection", (socket) => {
     socket.on("message", (text) => {
       const { id, method } = JSON.parse(text);
       for (let index = 0; method === "ledger_subscribe" && index < holds.length; index += perReceipt) {
-        const events = holds.slice(index, index + perReceipt).map((hold) => ({ type: "holdCaptured", hold, to, amount: "1" }));
+        const events = holds.slice(index, index + perReceipt).map((hold) => ({ type, hold, to, amount: "1" }));
         const result = { cursor: { height: 9, index }, receipt: { height: 9, index, blockHash, events } };
         socket.send(JSON.stringify({ method: "ledger_subscription", params: { result } }));
       }
@@ -38,7 +38,7 @@ async function serveCaptures(t, perReceipt) {
 }
 
 // catchUp reads every capture. The searches that are running in one turn of the event loop count as one round trip.
-async function catchUp(t, history, { perReceipt = 1, limit = holds.length, refusal = () => refuse(-32002, "busy") } = {}) {
+async function catchUp(t, history, { perReceipt = 1, type, limit = holds.length, refusal = () => refuse(-32002, "busy") } = {}) {
   const seen = { references: [], trips: 0, searches: 0, widest: 0, refused: 0 };
   let running = 0;
   const node = {
@@ -59,7 +59,7 @@ async function catchUp(t, history, { perReceipt = 1, limit = holds.length, refus
     },
   };
   serve(t, { 127: node });
-  const client = await connect({ nodes: [await serveCaptures(t, perReceipt)], network });
+  const client = await connect({ nodes: [await serveCaptures(t, perReceipt, type)], network });
   try {
     for await (const { deposits } of client.deposits({ accounts: [to], fromHeight: 9 })) {
       if (seen.references.push(...deposits.map(({ holdReference }) => holdReference)) === holds.length) break;
@@ -70,9 +70,13 @@ async function catchUp(t, history, { perReceipt = 1, limit = holds.length, refus
   return seen;
 }
 
-for (const perReceipt of [1, 50]) {
-  test(`captures share round trips and stay in order, with ${perReceipt} in each receipt`, async (t) => {
-    const { references, trips, searches, widest } = await catchUp(t, created, { perReceipt });
+for (const [perReceipt, type] of [
+  [1, "holdCaptured"],
+  [50, "holdCaptured"],
+  [1, "paidIn"],
+]) {
+  test(`captures share round trips and stay in order, with ${perReceipt} ${type} in each receipt`, async (t) => {
+    const { references, trips, searches, widest } = await catchUp(t, created, { perReceipt, type });
     assert.deepEqual([references, searches, widest], [holds, holds.length, 16]);
     assert.ok(trips <= 15, `${trips} round trips`);
   });

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
-import { connect } from "@tallystick/client";
+import { connect, depositsIn } from "@tallystick/client";
 import { WebSocketServer } from "ws";
 import { resultShapes } from "../dist/openrpc.js";
 
@@ -59,4 +59,41 @@ test("a slow consumer's buffer is bounded, and it misses and repeats nothing", a
     Array.from({ length: blocks }, (_, i) => i + 1),
   );
   assert.match(retries[0], /fell behind/);
+});
+
+const [payer, hold, noHold] = ["3", "4", "0"].map((digit) => `0x${digit.repeat(40)}`);
+const payment = { to: account, asset: payer, amount: 1n, reference: "" };
+const paidIn = { type: "paidIn", payer, ...payment, hold: noHold };
+const depositsOf = (...events) => depositsIn({ hash, height: 5, index: 0, events }, [account]);
+
+test("conversions are numbered separately, so they change no other deposit's ID", () => {
+  const [transfer, captured] = [
+    { type: "transfer", from: payer, ...payment },
+    { type: "holdCaptured", from: payer, ...payment, hold },
+  ];
+  const deposits = depositsOf(paidIn, transfer, { ...paidIn, hold }, captured);
+  assert.deepEqual(
+    deposits.map((deposit) => [deposit.id, deposit.type, deposit.from, deposit.hold]),
+    [
+      [`${hash}-${account}-in0`, "paidIn", payer, undefined],
+      [`${hash}-${account}-0`, "transfer", payer, undefined],
+      [`${hash}-${account}-in1`, "paidIn", payer, hold],
+      [`${hash}-${account}-1`, "holdCaptured", payer, hold],
+    ],
+  );
+});
+
+test("a change of bank and the other events of a conversion are not deposits, and are not counted", () => {
+  const deposits = depositsOf(
+    { ...paidIn, payer: account },
+    { type: "paidOut", from: payer, payee: account, amount: 1n },
+    { type: "holdPaidOut", hold, from: payer, payee: account, amount: 1n },
+    { type: "reservesMoved", from: payer, ...payment, payer, payee: account },
+    { type: "holdCommitted", hold, from: payer, to: account },
+    paidIn,
+  );
+  assert.deepEqual(
+    deposits.map(({ id }) => id),
+    [`${hash}-${account}-in0`],
+  );
 });

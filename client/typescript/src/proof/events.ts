@@ -58,6 +58,13 @@ const events = `
   recoveryStarted member threshold keys effect
   recoveryPostponed member effect
   recoveryEnded member cause
+  depositCreated asset member reserveAsset
+  depositChosen account asset
+  paidOut from payee asset amount reference
+  holdPaidOut hold from payee asset amount reference
+  reservesMoved from to asset amount payer payee
+  paidIn payer to asset amount reference hold
+  holdCommitted hold from to asset
 `
   .trim()
   .split("\n")
@@ -67,7 +74,7 @@ const numbers = new Set(
     " ",
   ),
 );
-const addresses = new Set("account issuer from to asset member hold arbiter owner spender".split(" "));
+const addresses = new Set("account issuer from to asset member hold arbiter owner spender payer payee reserveAsset".split(" "));
 const amounts = new Set("amount cap spent remaining".split(" "));
 
 export function encodeEvent(event: Json): Rlp {
