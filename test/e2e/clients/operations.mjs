@@ -2,19 +2,18 @@
 // web3.js cannot sign typed data, but must compute the same digest.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { HDNodeWallet, Wallet, id, keccak256, sha256, toUtf8Bytes } from "ethers";
+import { Wallet, id, keccak256, sha256, toUtf8Bytes } from "ethers";
 import { privateKeyToAccount } from "viem/accounts";
 import { getEncodedEip712Data } from "web3-eth-abi";
 import { stringifyJson, verifyReceiptProof } from "../../../client/typescript/dist/index.js";
+import { adminOf } from "../banks.mjs";
 import { call } from "../devnet.mjs";
 import { info, node } from "./network.mjs";
 
-const phrase = "test test test test test test test test test test test junk";
-const firstAdmin = 100; // index of the first member's admin account in the devnet's mnemonic
 const flags = { freezable: 1, clawback: 2, restricted: 4 };
 
 const accounts = info.accounts.map((a) => new Wallet(a.privateKey));
-const admins = [0, 1, 2, 3].map((i) => HDNodeWallet.fromPhrase(phrase, undefined, `m/44'/60'/0'/0/${firstAdmin + i}`));
+const admins = [0, 1, 2, 3].map(adminOf);
 const seen = new Set();
 const receiptWith = {}; // the first receipt that has each type of event
 
@@ -33,7 +32,7 @@ async function operate(operation, ...signers) {
   const [sender] = signers;
   const { nextNonce } = await call(node, "ledger_getAccount", sender.address);
   const tx = { sender: sender.address, nonce: nextNonce, memo: `e2e: ${kind}`, ...operation };
-  if (signers.length > 1) tx.validUntil = (await call(node, "ledger_status")).blockTime + 3600;
+  if (signers.length > 1 || kind === "chooseDeposit") tx.validUntil = (await call(node, "ledger_status")).blockTime + 3600;
   const { typedData, digest } = await call(node, "ledger_typedData", tx);
   assert.equal(typedData.domain.chainId, info.chainId);
   assert.equal(getEncodedEip712Data(typedData, true), digest, "web3.js");
@@ -152,6 +151,37 @@ test("an owner grants and revokes allowances, and a spender uses them", async ()
   await operate({ admitFor: { owner: admins[0].address, account: Wallet.createRandom().address } }, spender);
 });
 
+test("two banks create deposit assets, delegate their work and convert payments", async () => {
+  const [online, alice, bob] = accounts;
+  const reserveAsset = info.assets[1].asset;
+  const expiry = (await call(node, "ledger_status")).blockTime + 3600;
+  const [[issuer, asset]] = await Promise.all([alice, bob].map(async (customer, i) => {
+    const issuer = Wallet.createRandom();
+    await operate({ admitAccount: { account: issuer.address } }, admins[i]);
+    const createDeposit = { symbol: `DEP${i}`, name: "Deposits", reserveAsset, member: admins[i].address };
+    const { asset } = event(await operate({ createDeposit }, issuer, admins[i]), "depositCreated");
+    await operate({ approveHolder: { asset, account: customer.address } }, issuer);
+    await operate({ chooseDeposit: { asset } }, customer);
+    return [issuer, asset];
+  }));
+  await operate({ transfer: { legs: [{ from: alice.address, to: issuer.address, asset: reserveAsset, amount: "30" }] } }, alice);
+  await operate({ issue: { asset, to: alice.address, amount: "50" } }, issuer);
+  const leg = { from: alice.address, to: bob.address, asset, amount: "10", reference: "INV-9" };
+  const { hold } = event(await operate({ settle: { legs: [leg], holds: [{ ...leg, expiry }] } }, alice), "holdCommitted");
+  await operate({ captureHold: { hold, amount: "10", reference: "delivered" } }, bob);
+
+  const holder = { asset, account: alice.address };
+  for (const [purpose, operation, ...others] of [
+    ["freeze", { freezeHolder: holder }],
+    ["unfreeze", { unfreezeHolder: holder }],
+    ["redeem", { redeem: { asset, from: alice.address, amount: "30" } }, alice],
+    ["approve", { revokeHolder: holder }],
+  ]) {
+    await operate({ grantAllowance: { spender: online.address, purpose, asset, amount: "30", anyPayee: true, expiry } }, issuer);
+    assert.equal(event(await operate(operation, online, ...others), "allowanceUsed").purpose, purpose);
+  }
+});
+
 test("members start a recovery, and the current key cancels it", async () => {
   const keys = [{ address: accounts[0].address, weight: 1 }];
   const proposed = await operate({ proposeRecovery: { member: admins[3].address, threshold: 1, keys, votingPeriod: 3600, delay: 0 } }, admins[0]);
@@ -172,8 +202,11 @@ test("members vote on proposals and manage their own membership", async () => {
   await operate({ rotateValidatorKey: { consensusKey: id("a key that no node of this test has") } }, admins[3]);
 });
 
-test("the TypeScript verifier accepts proofs of allowance and recovery events", async () => {
-  for (const type of ["allowanceGranted", "allowanceUsed", "allowanceEnded", "recoveryStarted", "recoveryEnded"]) {
+test("the TypeScript verifier accepts proofs of allowance, recovery and deposit events", async () => {
+  for (const type of [
+    "allowanceGranted", "allowanceUsed", "allowanceEnded", "recoveryStarted", "recoveryEnded",
+    "depositCreated", "depositChosen", "paidOut", "holdPaidOut", "reservesMoved", "paidIn", "holdCommitted",
+  ]) {
     const { hash, events } = receiptWith[type];
     const proof = await call(node, "ledger_getFullReceiptProof", hash);
     const proven = verifyReceiptProof(JSON.stringify(proof), sha256(toUtf8Bytes(proof.genesis)));
