@@ -18,8 +18,15 @@ import (
 type history struct {
 	bond    crypto.Address // an asset that validator2 issues
 	hold    crypto.Address // an open hold, whose payee "customer" is sponsored by validator2
-	payment *ledger.Tx     // an applied transfer
-	unsent  *ledger.Tx     // a transfer that was signed but never sent
+	banks   twoBanks
+	payment *ledger.Tx // an applied transfer
+	unsent  *ledger.Tx // a transfer that was signed but never sent
+}
+
+// twoBanks are the banks of validator0 and validator1. Alice has chosen the first, and bob the second.
+type twoBanks struct {
+	assets    [2]crypto.Address
+	committed crypto.Address // an open hold from alice to bob, which commits 60 of the first bank's reserve of 90
 }
 
 func leg(from, to string, asset crypto.Address, amount uint64) ledger.Leg {
@@ -108,6 +115,19 @@ func useEveryOperation(t *testing.T, n *network.Network) (h history) {
 	do("customer", &ledger.ReleaseHold{Hold: n.Ledger.HoldID(at("alice"), do("alice", &ledger.Settle{Holds: []ledger.Hold{hold, hold}}).Nonce, 0)})
 	do("alice", &ledger.Approve{Asset: coin, Spender: at("bob"), Amount: units(9)})
 	do("bob", &ledger.TransferFrom{Legs: []ledger.Leg{leg("alice", "bob", coin, 2)}})
+	for i, b := range [][3]string{{bank, "BANKA", "alice"}, {"validator1", "BANKB", "bob"}} {
+		member, issuer, customer := b[0], b[1], b[2]
+		do(member, &ledger.AdmitAccount{Account: at(issuer)})
+		deposit := &ledger.CreateDeposit{Symbol: issuer, Name: issuer, ReserveAsset: coin, Member: at(member)}
+		h.banks.assets[i] = n.Ledger.AssetAddress(at(issuer), do(issuer, deposit, member).Nonce)
+		do(issuer, &ledger.ApproveHolder{Asset: h.banks.assets[i], Account: at(customer)})
+		do(customer, &ledger.ChooseDeposit{Asset: h.banks.assets[i]})
+	}
+	deposit := h.banks.assets[0]
+	do("BANKA", &ledger.Issue{Asset: deposit, To: at("alice"), Amount: units(500)})
+	do("alice", &ledger.Transfer{Legs: []ledger.Leg{leg("alice", "BANKA", coin, 100), leg("alice", "bob", deposit, 10)}})
+	escrow := &ledger.CreateHold{From: at("alice"), To: at("bob"), Asset: deposit, Amount: units(60), Expiry: expiry}
+	h.banks.committed = n.Ledger.HoldID(at("alice"), do("alice", escrow).Nonce, 0)
 	do("carol", &ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: at("officer"), Weight: 1}}})
 
 	resolution := &ledger.Propose{Actions: ledger.ActionList{&ledger.ResolutionAction{Text: "unfinished"}}, VotingPeriod: 3600}

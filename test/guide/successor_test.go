@@ -119,7 +119,26 @@ func TestSuccessorGuideCommandsWork(t *testing.T) {
 	a.run("GONE=" + ledgertest.Address("validator2").String() + " adopt")
 	apply(t, nodes, &ledger.CaptureHold{Hold: past.hold, Amount: ledger.NewAmount(5)}, "customer")
 	apply(t, nodes, &ledger.TransferFrom{Legs: []ledger.Leg{leg("alice", "carol", nodes.Network().Settlement, 1)}}, "bob")
+	s.checkBanks(nodes, past.banks)
 	s.checkReaders(nodes, past.bond)
+}
+
+// checkBanks checks that the deposit assets, the choices and the commitment still decide payments.
+func (s *succession) checkBanks(nodes *client.Client, banks twoBanks) {
+	t, ctx, units := s.t, s.t.Context(), ledger.NewAmount
+	want := wire.BankPosition{Supply: units(490), Reserve: units(90), Committed: units(60), Uncommitted: units(30)}
+	if got := must(nodes.DepositAsset(ctx, banks.assets[0]))(t).Position; *got != want {
+		t.Errorf("the first bank's position is %+v, want %+v", got, want)
+	}
+	tooMuch := sign(t, nodes, &ledger.Transfer{Legs: []ledger.Leg{leg("alice", "bob", banks.assets[0], 31)}}, "alice")
+	_, err := nodes.SubmitAndWait(ctx, tooMuch.Raw)
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Name != ledger.CodeBankCannotSettle.String() {
+		t.Errorf("a payment from the committed reserves gives %v", err)
+	}
+	apply(t, nodes, &ledger.CaptureHold{Hold: banks.committed, Amount: units(60)}, "bob")
+	if got := must(nodes.Balance(ctx, ledgertest.Address("bob"), banks.assets[1], nil))(t); got.Available != units(70) {
+		t.Errorf("bob has %s at his own bank, want 70", got.Available)
+	}
 }
 
 // checkRecoveryNeedsConsent tests the export of members with an unfinished admin key recovery. The export must fail
