@@ -23,7 +23,7 @@ func TestBenchmarkComparisonReportsTheMedianRatioOfPairedRuns(t *testing.T) {
 	}
 	var out strings.Builder
 	printTable(&out, append(summarise("Both", runs(1000, 2000, 4000), runs(1500, 5000, 6000)), summarise("Alone", nil, runs(1.5, 2.5))...))
-	for _, want := range []string{"| Both | Rate | 2000 | 5000 | 1.50 (1.50–2.50) |\n", "| Alone | Rate |  | 2.00 |  |\n"} {
+	for _, want := range []string{"| Both | Rate | 2000 | 5000 | 1.50 (1.50–2.50) |\n", "| Alone | Rate |  | 2.00 | (1.50–2.50) |\n"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the table lacks %q:\n%s", want, &out)
 		}

@@ -43,6 +43,8 @@ type population struct {
 	payers   map[int]*payer
 	schedule *rand.Rand // repeats the transfers that newPopulation drew
 	random   *rand.Rand // draws reserves and references
+
+	validUntil ledger.UnixTime // of the transactions that sign returns
 }
 
 type payer struct {
@@ -69,17 +71,24 @@ func newPopulation(size plan, net *ledger.Network, second crypto.Address, funder
 	for range p.transfers {
 		from, asset, payments := p.draw(preview)
 		if p.payers[from] == nil {
-			key, err := crypto.PrivateKeyFromBytes(secret(from))
-			if err != nil {
+			var err error
+			if p.payers[from], err = newPayer(from); err != nil {
 				return nil, err
 			}
-			p.payers[from] = &payer{key: key, address: key.Address()}
 		}
 		for _, pay := range payments {
 			p.payers[from].spends[asset] += pay.units
 		}
 	}
 	return p, nil
+}
+
+func newPayer(number int) (*payer, error) {
+	key, err := crypto.PrivateKeyFromBytes(secret(number))
+	if err != nil {
+		return nil, err
+	}
+	return &payer{key: key, address: key.Address()}, nil
 }
 
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, seed)) }
@@ -204,7 +213,7 @@ func (p *population) sign(n int, next func(i int) (*payer, ledger.Operation)) []
 	signers.SetLimit(4 * runtime.GOMAXPROCS(0))
 	for i := range signed {
 		from, op := next(i)
-		body := ledger.Body{Sender: from.address, Nonce: from.nonce, Op: op}
+		body := ledger.Body{Sender: from.address, Nonce: from.nonce, ValidUntil: p.validUntil, Op: op}
 		from.nonce++
 		signers.Go(func() error {
 			signature := from.key.Sign(p.net.Digest(&body, ledger.SchemeTypedData))

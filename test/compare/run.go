@@ -21,6 +21,7 @@ type run struct {
 	build, binary string // build is "old" or "new"
 	net           *network
 	population    *population
+	banks         *banks // nil unless the workload prepares them
 }
 
 // open starts a new network. The caller must call close, even after an error.

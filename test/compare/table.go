@@ -36,14 +36,15 @@ func summarise(workload string, old, new [][]figure) (rows []row) {
 	return rows
 }
 
-// printTable prints the medians in Markdown. The range of the ratios shows how noisy the machine was.
+// printTable prints the medians in Markdown. The range of the ratios shows how noisy the machine was. Without an old
+// build, the range is that of the new build's values.
 func printTable(out io.Writer, rows []row) {
 	if len(rows) == 0 {
 		return
 	}
 	fmt.Fprintln(out, "| Workload | Figure | Old | New | New/old (range) |\n| --- | --- | --- | --- | --- |")
 	for _, r := range rows {
-		old, ratio := "", ""
+		old, ratio := "", fmt.Sprintf("(%s–%s)", number(slices.Min(r.new)), number(slices.Max(r.new)))
 		if len(r.old) > 0 {
 			ratios := make([]float64, len(r.old))
 			for i := range ratios {

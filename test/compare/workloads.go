@@ -36,6 +36,7 @@ var workloads = []workload{
 	{name: "light-4", title: "Four validators at 20 transfers/s", validators: 4, load: steady(20)},
 	{name: "down-4", title: "The same with one validator down", validators: 4, separate: true, load: oneDown},
 	{name: "light-16", title: "Sixteen validators at 5 transfers/s", validators: 16, load: steady(5)},
+	{name: "banks-4", title: "Four validators, three banks", validators: 4, long: true, prepare: prepareBanks, load: banksTurn},
 	{name: "pay-4", title: "Four validators, tally pay", validators: 4, long: true, load: payFile},
 	{name: "explorer-1m", title: "One validator, a million accounts", validators: 1, separate: true, long: true, prepare: prepareExplorer, load: explorerTurn},
 	{
