@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/cmd/internal/nodecmd"
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -170,6 +171,7 @@ func reportText(r *audit.Report) string {
 	for _, a := range r.Assets {
 		fmt.Fprintf(&t, "  %-9s  %s of %s\n", a.Symbol, describe.Decimal(a.Balances, a.Decimals), describe.Decimal(a.Supply, a.Decimals))
 	}
+	writeAuditDeposits(&t, r.Assets)
 	writeAuditOpening(&t, r.Opening, r.Assets)
 	for _, p := range r.Periods {
 		writeAuditPeriod(&t, p, r.Assets)
@@ -202,6 +204,22 @@ func writeAuditFaultyBlocks(t *strings.Builder, blocks []audit.FaultyBlock) {
 	}
 }
 
+// writeAuditDeposits lists the deposit assets with their reserves, if there are any.
+func writeAuditDeposits(t *strings.Builder, assets []audit.Asset) {
+	symbols, heading := map[crypto.Address]string{}, "\nDeposit assets:\n\n"
+	for _, a := range assets {
+		symbols[a.Address] = a.Symbol
+	}
+	for _, a := range assets {
+		if d := a.Deposit; d != nil {
+			units := func(amount ledger.Amount) string { return describe.Decimal(amount, a.Decimals) }
+			fmt.Fprintf(t, "%s  %-10s supply %s, reserve %s %s, committed %s\n",
+				heading, a.Symbol, units(a.Supply), units(d.Reserve), symbols[d.ReserveAsset], units(d.Committed))
+			heading = ""
+		}
+	}
+}
+
 // writeAuditOpening writes what a successor network carried over. It writes nothing for other networks.
 func writeAuditOpening(t *strings.Builder, o *audit.Opening, assets []audit.Asset) {
 	if o == nil {
@@ -216,10 +234,13 @@ func writeAuditOpening(t *strings.Builder, o *audit.Opening, assets []audit.Asse
 	}
 }
 
-// writeAuditPeriod writes a month's counts and amounts. It mentions allowances only if the month had any.
+// writeAuditPeriod writes a month's counts and amounts. It mentions conversions and allowances only if the month had any.
 func writeAuditPeriod(t *strings.Builder, p *audit.Period, assets []audit.Asset) {
 	fmt.Fprintf(t, "\n%s  blocks %d, transactions %d, issues %d, redemptions %d, clawbacks %d, freezes %d, governance votes %d, voting power changes %d",
 		p.Month, p.Blocks, p.Transactions, p.Issues, p.Redemptions, p.Clawbacks, p.Freezes, p.Votes, p.PowerChanges)
+	if p.Conversions > 0 {
+		fmt.Fprintf(t, ", conversions %d", p.Conversions)
+	}
 	if p.AllowanceGrants+p.AllowanceUses > 0 {
 		fmt.Fprintf(t, ", allowance grants %d, allowance uses %d", p.AllowanceGrants, p.AllowanceUses)
 	}
@@ -231,8 +252,14 @@ func writeAuditPeriod(t *strings.Builder, p *audit.Period, assets []audit.Asset)
 		}
 		units := func(amount ledger.Amount) string { return describe.Decimal(amount, a.Decimals) }
 		fmt.Fprintf(t, "  %-10s issued %s, redeemed %s, clawed back %s", a.Symbol, units(m.Issued), units(m.Redeemed), units(m.ClawedBack))
-		if !m.PaidUnderAllowance.IsZero() || !m.IssuedUnderAllowance.IsZero() {
+		if !m.PaidOut.IsZero() || !m.PaidIn.IsZero() {
+			fmt.Fprintf(t, "; in conversions: paid out %s, paid in %s", units(m.PaidOut), units(m.PaidIn))
+		}
+		if !m.PaidUnderAllowance.IsZero() || !m.IssuedUnderAllowance.IsZero() || !m.RedeemedUnderAllowance.IsZero() {
 			fmt.Fprintf(t, "; under allowances: paid %s, issued %s", units(m.PaidUnderAllowance), units(m.IssuedUnderAllowance))
+		}
+		if !m.RedeemedUnderAllowance.IsZero() {
+			fmt.Fprintf(t, ", redeemed %s", units(m.RedeemedUnderAllowance))
 		}
 		t.WriteByte('\n')
 	}

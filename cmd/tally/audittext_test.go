@@ -44,6 +44,30 @@ func TestAuditReportShowsAllowancesAndRecoveries(t *testing.T) {
 	}
 }
 
+func TestAuditReportShowsDepositAssetsAndConversions(t *testing.T) {
+	asset, reserve := crypto.Address{19: 1}, crypto.Address{19: 2}
+	text := reportText(&audit.Report{
+		Assets: []audit.Asset{
+			{Address: asset, Symbol: "DEPA", Decimals: 2, Supply: ledger.NewAmount(900), Deposit: &audit.Deposit{
+				ReserveAsset: reserve, Reserve: ledger.NewAmount(500), Committed: ledger.NewAmount(25),
+			}},
+			{Address: reserve, Symbol: "EUR", Decimals: 2},
+		},
+		Periods: []*audit.Period{{Month: "1970-01", Conversions: 3, Amounts: map[crypto.Address]*audit.Amounts{
+			asset: {PaidOut: ledger.NewAmount(150), PaidIn: ledger.NewAmount(50), RedeemedUnderAllowance: ledger.NewAmount(7)},
+		}}},
+	})
+	for _, want := range []string{
+		"\nDeposit assets:\n\n  DEPA       supply 9.00, reserve 5.00 EUR, committed 0.25\n\n",
+		", conversions 3\n",
+		"; in conversions: paid out 1.50, paid in 0.50; under allowances: paid 0.00, issued 0.00, redeemed 0.07\n",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the report lacks %q:\n%s", want, text)
+		}
+	}
+}
+
 func TestAuditReportShowsFaultyBlocks(t *testing.T) {
 	member := crypto.Address{19: 2}
 	text := reportText(&audit.Report{FaultyBlocks: []audit.FaultyBlock{{

@@ -12,7 +12,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/ledger/store"
 )
 
 // Report describes an audit's scope and result.
@@ -57,7 +56,17 @@ type Asset struct {
 	Symbol   string         `json:"symbol"`
 	Decimals uint8          `json:"decimals"`
 	Supply   ledger.Amount  `json:"supply"`
-	Balances ledger.Amount  `json:"balances"` // their sum
+	Balances ledger.Amount  `json:"balances"`          // their sum
+	Deposit  *Deposit       `json:"deposit,omitempty"` // set for a deposit asset
+}
+
+// Deposit describes what backs a deposit asset's supply after the last block. The amounts have the asset's decimals.
+type Deposit struct {
+	Issuer       crypto.Address `json:"issuer"`
+	Member       crypto.Address `json:"member"`
+	ReserveAsset crypto.Address `json:"reserveAsset"`
+	Reserve      ledger.Amount  `json:"reserve"`   // the issuer's balance of the reserve asset, including held and frozen amounts
+	Committed    ledger.Amount  `json:"committed"` // the sum of the committed holds
 }
 
 // Period summarises one month.
@@ -67,13 +76,14 @@ type Period struct {
 	Transactions uint64 `json:"transactions"`
 	Issues       uint64 `json:"issues"`
 	Redemptions  uint64 `json:"redemptions"`
+	Conversions  uint64 `json:"conversions"` // payments between deposit assets, which are neither issues nor redemptions
 	Clawbacks    uint64 `json:"clawbacks"`
 	Freezes      uint64 `json:"freezes"`      // of accounts, holders and balances
 	Votes        uint64 `json:"votes"`        // of members on proposals
 	PowerChanges uint64 `json:"powerChanges"` // of validators
 
 	AllowanceGrants uint64 `json:"allowanceGrants"` // including changes to existing allowances
-	AllowanceUses   uint64 `json:"allowanceUses"`   // payments, issues and admissions
+	AllowanceUses   uint64 `json:"allowanceUses"`   // for any purpose
 
 	Amounts map[crypto.Address]*Amounts `json:"amounts"` // by asset; omits assets with no such activity
 }
@@ -84,8 +94,13 @@ type Amounts struct {
 	Redeemed   ledger.Amount `json:"redeemed"`
 	ClawedBack ledger.Amount `json:"clawedBack"`
 
-	PaidUnderAllowance   ledger.Amount `json:"paidUnderAllowance"`
-	IssuedUnderAllowance ledger.Amount `json:"issuedUnderAllowance"` // part of Issued
+	// Conversions change a deposit asset's supply and its reserve by the same amounts.
+	PaidOut ledger.Amount `json:"paidOut"`
+	PaidIn  ledger.Amount `json:"paidIn"`
+
+	PaidUnderAllowance     ledger.Amount `json:"paidUnderAllowance"`
+	IssuedUnderAllowance   ledger.Amount `json:"issuedUnderAllowance"`   // part of Issued
+	RedeemedUnderAllowance ledger.Amount `json:"redeemedUnderAllowance"` // part of Redeemed
 }
 
 // newReport starts a report. When auditing from the genesis, it counts the genesis events. A successor has
@@ -148,15 +163,18 @@ func (r *Report) period(at ledger.UnixTime) *Period {
 func (p *Period) count(events []ledger.Event) {
 	for i := range events {
 		e := &events[i]
-		switch m := e.Type.Movement(); {
-		case m.Issues():
+		switch e.Type {
+		case ledger.EventIssue:
 			p.Issues++
 			add(&p.of(e.Asset).Issued, e.Amount)
-		case m.Redeems():
+		case ledger.EventRedeem:
 			p.Redemptions++
 			add(&p.of(e.Asset).Redeemed, e.Amount)
-		}
-		switch e.Type {
+		case ledger.EventPaidOut, ledger.EventHoldPaidOut:
+			add(&p.of(e.Asset).PaidOut, e.Amount)
+		case ledger.EventPaidIn:
+			p.Conversions++
+			add(&p.of(e.Asset).PaidIn, e.Amount)
 		case ledger.EventClawback:
 			p.Clawbacks++
 			add(&p.of(e.Asset).ClawedBack, e.Amount)
@@ -178,7 +196,7 @@ func (p *Period) count(events []ledger.Event) {
 	}
 }
 
-// countUse counts an allowanceUsed event. An admission has no asset, and so no amount to add up.
+// countUse counts an allowanceUsed event. If its purpose counts operations, it has no amount to add up.
 func (p *Period) countUse(e *ledger.Event) {
 	p.AllowanceUses++
 	switch e.AllowanceID().Purpose {
@@ -186,6 +204,8 @@ func (p *Period) countUse(e *ledger.Event) {
 		add(&p.of(e.Asset).PaidUnderAllowance, e.Amount)
 	case ledger.PurposeIssue:
 		add(&p.of(e.Asset).IssuedUnderAllowance, e.Amount)
+	case ledger.PurposeRedeem:
+		add(&p.of(e.Asset).RedeemedUnderAllowance, e.Amount)
 	}
 }
 
@@ -204,8 +224,8 @@ func add(to *ledger.Amount, more ledger.Amount) {
 	*to = sum
 }
 
-// checkSupplies checks that each asset's balances add up to its supply.
-func (r *Report) checkSupplies(state *store.View) error {
+// checkSupplies checks that each asset's balances add up to its supply, and lists the assets.
+func (r *Report) checkSupplies(state ledger.Reader) error {
 	sums, bad := map[crypto.Address]ledger.Amount{}, error(nil)
 	prefix := bytes.TrimSuffix(ledger.KeyBalances(crypto.Address{}), make([]byte, crypto.AddressSize))
 	err := Scan(state, prefix, ledger.DecodeBalance, func(id []byte, b ledger.Balance) {
@@ -222,7 +242,7 @@ func (r *Report) checkSupplies(state *store.View) error {
 	r.Assets = []Asset{}
 	err = Scan(state, ledger.KeyAssets(), ledger.DecodeAsset, func(id []byte, a ledger.Asset) {
 		address := crypto.Address(id)
-		r.Assets = append(r.Assets, Asset{address, a.Symbol, a.Decimals, a.Supply, sums[address]})
+		r.Assets = append(r.Assets, Asset{address, a.Symbol, a.Decimals, a.Supply, sums[address], nil})
 		if sums[address] != a.Supply && bad == nil {
 			bad = differs(int64(r.Last), Supply, "the balances of %s add up to %s, but its supply is %s", a.Symbol, sums[address], a.Supply)
 		}
@@ -234,6 +254,31 @@ func (r *Report) checkSupplies(state *store.View) error {
 	}
 	if err := cmp.Or(err, bad); err != nil {
 		return fmt.Errorf("add up the balances: %w", err)
+	}
+	return r.addDeposits(state)
+}
+
+// addDeposits adds the reserve and the commitment to each listed deposit asset.
+func (r *Report) addDeposits(state ledger.Reader) error {
+	deposits := map[crypto.Address]*Deposit{}
+	err := Scan(state, ledger.KeyDeposits(), ledger.DecodeDeposit, func(issuer []byte, d ledger.Deposit) {
+		deposits[d.Asset] = &Deposit{Issuer: crypto.Address(issuer), Member: d.Member, ReserveAsset: d.ReserveAsset, Committed: d.Committed}
+	})
+	if err != nil {
+		return fmt.Errorf("read the deposit assets: %w", err)
+	}
+	for i, a := range r.Assets {
+		d := deposits[a.Address]
+		if d == nil {
+			continue
+		}
+		record, err1 := state.Get(ledger.KeyBalance(d.Issuer, d.ReserveAsset))
+		balance, err2 := ledger.DecodeBalance(record)
+		if err := cmp.Or(err1, err2); err != nil {
+			return fmt.Errorf("read the reserve of %s: %w", a.Symbol, err)
+		}
+		d.Reserve, _ = balance.Available.Add(balance.Held) // the sum is at most the reserve asset's supply
+		r.Assets[i].Deposit = d
 	}
 	return nil
 }

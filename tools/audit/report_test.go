@@ -12,7 +12,7 @@ import (
 
 // lastReviewed is the newest event type that this test covers. After adding an event type, decide whether the audit
 // report should count it, and then update this constant.
-const lastReviewed = ledger.EventRecoveryEnded
+const lastReviewed = ledger.EventHoldCommitted
 
 func TestTheAuditReportCountsExactlyTheExpectedEventTypes(t *testing.T) {
 	asset, amount := crypto.Address{1}, ledger.NewAmount(5)
@@ -28,6 +28,9 @@ func TestTheAuditReportCountsExactlyTheExpectedEventTypes(t *testing.T) {
 		ledger.EventValidatorPunished: {PowerChanges: 1},
 		ledger.EventAllowanceGranted:  {AllowanceGrants: 1},
 		ledger.EventAllowanceUsed:     {AllowanceUses: 1},
+		ledger.EventPaidOut:           {Amounts: map[crypto.Address]*Amounts{asset: {PaidOut: amount}}},
+		ledger.EventHoldPaidOut:       {Amounts: map[crypto.Address]*Amounts{asset: {PaidOut: amount}}},
+		ledger.EventPaidIn:            {Conversions: 1, Amounts: map[crypto.Address]*Amounts{asset: {PaidIn: amount}}},
 	}
 	for _, kind := range ledger.EventTypes() {
 		if kind > lastReviewed {
@@ -52,9 +55,10 @@ func TestTheAuditReportTotalsAllowancePaymentsAndIssuancesSeparately(t *testing.
 	got := Period{Amounts: map[crypto.Address]*Amounts{}}
 	got.count([]ledger.Event{
 		use(ledger.PurposePay, asset, 2), use(ledger.PurposePay, asset, 3), use(ledger.PurposeIssue, asset, 7), use(ledger.PurposeAdmit, crypto.Address{}, 1),
+		use(ledger.PurposeRedeem, asset, 11), use(ledger.PurposeFreeze, asset, 1),
 	})
-	want := Period{AllowanceUses: 4, Amounts: map[crypto.Address]*Amounts{
-		asset: {PaidUnderAllowance: ledger.NewAmount(5), IssuedUnderAllowance: ledger.NewAmount(7)},
+	want := Period{AllowanceUses: 6, Amounts: map[crypto.Address]*Amounts{
+		asset: {PaidUnderAllowance: ledger.NewAmount(5), IssuedUnderAllowance: ledger.NewAmount(7), RedeemedUnderAllowance: ledger.NewAmount(11)},
 	}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
