@@ -43,7 +43,7 @@ func isApproval(e *ledger.Event) bool {
 }
 
 // log builds the log for an event that isLog accepts, in the transaction with this hash. From is zero for an issue,
-// and To is zero for a redemption.
+// and To is zero for a redemption. So a conversion appears as a burn, a transfer between the issuers and a mint.
 func (w *Place) log(hash crypto.Hash, e *ledger.Event, logIndex uint32) *Log {
 	topics, amount := topicsOf(e), dataOf(e)
 	return &Log{

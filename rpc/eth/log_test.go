@@ -102,7 +102,10 @@ func TestOnlyExpectedEventTypesProduceEthereumLogs(t *testing.T) {
 			got = append(got, kind.Name())
 		}
 	}
-	if want := []string{"transfer", "issue", "redeem", "clawback", "holdCaptured", "allowanceGranted", "allowanceEnded"}; !slices.Equal(got, want) {
+	want := []string{
+		"transfer", "issue", "redeem", "clawback", "holdCaptured", "allowanceGranted", "allowanceEnded", "paidOut", "holdPaidOut", "reservesMoved", "paidIn",
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("the events %v produce logs, want %v", got, want)
 	}
 }
