@@ -10,7 +10,7 @@ import (
 )
 
 // A block's contents are returned in parts, and these constants limit the size of each part. The largest
-// transaction with its events is about 4 MiB of JSON.
+// transaction with its events is about 10 MiB of JSON.
 const (
 	contentsBytes  = 2 << 20 // size at which no more transactions are added to a part
 	ContentsEvents = 2000    // number of events at which no more are added to a part

@@ -31,4 +31,10 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeMemberUnconfirmed: "the member's current keys must first sign a proposal, a vote or a change of its nodes or consensus key",
 	ledger.CodeRecoveryPending:   "ledger_getMember returns the pending recovery",
 	ledger.CodeGrowthLimit:       "ledger_getParams returns the limit; payments between existing balances still succeed",
+
+	ledger.CodeReserveIsDeposit: "use that asset's own reserve asset, which ledger_getDeposit returns",
+	ledger.CodeNotDeposit:       "ask the bank for the address of its deposit asset; ledger_getDeposit returns null for any other asset",
+	ledger.CodeBankCannotReceive: "nothing was paid, but the same bytes can be committed once that bank takes payments " +
+		"or the recipient chooses another: resend them then, and " + askOutcome,
+	ledger.CodeBankCannotSettle: "nothing was paid, but the same bytes can be committed once the bank can settle: resend them later, and " + askOutcome,
 }
