@@ -7,9 +7,10 @@ import (
 )
 
 const allowancesDoc = "An allowance lets its spender `pay` from the owner's balance, `issue` the owner's asset, or `admit` a number of accounts. " +
+	"An issuer can also let it `redeem` an amount, or `approve`, `freeze` or `unfreeze` holders for a number of operations. " +
 	"`amount` is the limit for each period, or in total if `renews` is null. A period lasts `period` seconds, or a calendar month in UTC " +
 	"if `monthly` is true. `spent`, `remaining` and `renews` are as of the time of the newest indexed block. " +
-	"An allowance to issue is `dormant` if its owner is no longer the issuer: it is unusable unless the asset is handed back. " +
+	"An allowance for an issuer's work is `dormant` if its owner is no longer the issuer: it is unusable unless the asset is handed back. " +
 	"The list omits ended and expired allowances, and is sorted by owner, spender, asset and purpose."
 
 func (s *server) listAllowances(ctx context.Context, in *struct {

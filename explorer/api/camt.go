@@ -307,6 +307,11 @@ func (c *camt) describePayment(ctx context.Context, e *camtEntry, b booking) {
 	d.Parties = &camtParties{}
 	d.Parties.Payer, d.Parties.PayerAccount = c.party(ctx, payer)
 	d.Parties.Payee, d.Parties.PayeeAccount = c.party(ctx, payee)
+	if s := l.Settled; s != nil {
+		first, _ := c.party(ctx, &s.Payer)
+		last, _ := c.party(ctx, &s.Payee)
+		d.Parties.UltimatePayer, d.Parties.UltimatePayee = &first, &last
+	}
 	if reference := l.ShownReference(); reference != "" && xmlText(reference) == reference { // escaped text could be too long
 		d.EndToEndID = reference
 	}
@@ -327,6 +332,9 @@ func (c *camt) description(ctx context.Context, l *query.StatementLine) string {
 	line := "To " + c.partyName(ctx, l.Counterparty)
 	if l.Credit() {
 		line = "From " + c.partyName(ctx, l.Counterparty)
+	}
+	if s := l.Settled; s != nil {
+		return fmt.Sprintf("%s: reserves for %s from %s to %s", line, s.ID, c.partyName(ctx, &s.Payer), c.partyName(ctx, &s.Payee))
 	}
 	if words := strings.Fields(strings.Join(paymentTexts(l), " ")); len(words) > 0 {
 		line += ": " + strings.Join(words, " ")

@@ -99,10 +99,12 @@ type (
 		Information       string          `xml:"AddtlTxInf,omitempty"`
 	}
 	camtParties struct {
-		Payer        camtParty    `xml:"Dbtr"`
-		PayerAccount *camtAccount `xml:"DbtrAcct"`
-		Payee        camtParty    `xml:"Cdtr"`
-		PayeeAccount *camtAccount `xml:"CdtrAcct"`
+		Payer         camtParty    `xml:"Dbtr"`
+		PayerAccount  *camtAccount `xml:"DbtrAcct"`
+		UltimatePayer *camtParty   `xml:"UltmtDbtr"`
+		Payee         camtParty    `xml:"Cdtr"`
+		PayeeAccount  *camtAccount `xml:"CdtrAcct"`
+		UltimatePayee *camtParty   `xml:"UltmtCdtr"`
 	}
 	camtRemittance struct {
 		Lines []string `xml:"Ustrd"`

@@ -55,6 +55,18 @@ func (s *server) supply(ctx context.Context, in *struct {
 	return sampled(s.q.SupplySeries(ctx, in.address, span))
 }
 
+func (s *server) reconciliation(ctx context.Context, in *struct {
+	AssetParam
+	ZonedPeriodParams
+}) (*response[query.AssetReconciliation], error) {
+	p := s.parser(ctx)
+	from, to := in.bounds(p)
+	if p.err != nil {
+		return nil, p.err
+	}
+	return current(s.q.ReconcileAsset(ctx, in.address, from, to))
+}
+
 func (s *server) holds(ctx context.Context, in *struct {
 	OrderedParams
 	Account string `query:"account" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only holds with this payer or payee"`

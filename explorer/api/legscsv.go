@@ -17,13 +17,14 @@ import (
 
 var legColumns = []string{
 	"payment id", "status", "type", "amount", "asset", "payer", "payee", "reference", "smallest units", "hold", "transaction", "as of height",
-	"payer name", "payee name",
+	"payer name", "payee name", "received asset",
 }
 
 // leg is a movement that a transaction made or, if it was refused, requested.
 type leg struct {
 	paymentID string // empty if the transaction was refused
 	*ledger.Event
+	received crypto.Address // the payee's asset; zero unless the payment converted
 }
 
 // legsCSV exports a transaction's legs. The transaction's size limits its memory use.
@@ -50,7 +51,7 @@ func (s *server) legsCSV(ctx context.Context, in *struct {
 	return s.download("legs-"+t.Hash.String()+".csv", csvType, at, func(ctx context.Context, w io.Writer) error {
 		out, text := newCSV(w, in.Spreadsheet, legColumns)
 		for _, l := range legs {
-			out.Write(l.row(ctx, &t.Transaction, assets[l.Asset], at, text)) // out.Error reports a failure
+			out.Write(l.row(ctx, &t.Transaction, assets, at, text)) // out.Error reports a failure
 		}
 		out.Flush()
 		return out.Error()
@@ -63,10 +64,20 @@ func (s *server) legsOf(ctx context.Context, t *query.TransactionDetail) (legs [
 		return requestedLegs(t.Body.Op), nil
 	}
 	events, err := s.q.AllEvents(ctx, t)
-	for i := range events {
-		if id := events[i].PaymentID(); id != "" {
-			legs = append(legs, leg{id, &events[i].Event.Event})
+	received := map[string]crypto.Address{}
+	for _, e := range events {
+		if e.Event.Type == ledger.EventPaidIn {
+			received[e.PaymentID()] = e.Event.Asset
 		}
+	}
+	for _, e := range query.MovementEvents(events) {
+		l := leg{e.PaymentID(), &e.Event.Event, received[e.PaymentID()]}
+		if l.Type == ledger.EventReservesMoved {
+			l.Other = crypto.Address{} // it is not a hold
+		} else {
+			l.Type, l.To = query.ShownType(l.Type), l.Payee()
+		}
+		legs = append(legs, l)
 	}
 	return legs, err
 }
@@ -92,28 +103,30 @@ func requestedLegs(op ledger.Operation) (legs []leg) {
 func (s *server) assetsOf(ctx context.Context, legs []leg) (map[crypto.Address]query.AssetRef, error) {
 	assets := map[crypto.Address]query.AssetRef{}
 	for _, l := range legs {
-		if _, found := assets[l.Asset]; found {
-			continue
+		for _, address := range []crypto.Address{l.Asset, l.received} {
+			if _, found := assets[address]; found {
+				continue
+			}
+			asset, err := s.q.AssetRef(ctx, address)
+			if err != nil && !errors.Is(err, query.ErrNotFound) {
+				return nil, err
+			}
+			assets[address] = asset
 		}
-		asset, err := s.q.AssetRef(ctx, l.Asset)
-		if err != nil && !errors.Is(err, query.ErrNotFound) {
-			return nil, err
-		}
-		assets[l.Asset] = asset
 	}
 	return assets, nil
 }
 
-func (l leg) row(ctx context.Context, t *query.Transaction, asset query.AssetRef, at query.AsOf, text func(string) string) []string {
+func (l leg) row(ctx context.Context, t *query.Transaction, assets map[crypto.Address]query.AssetRef, at query.AsOf, text func(string) string) []string {
 	amount, symbol := "", OrEmpty(unlessZero(l.Asset))
-	if asset.Symbol != "" {
+	if asset := assets[l.Asset]; asset.Symbol != "" {
 		amount, symbol = describe.PlainDecimal(l.Amount, asset.Decimals), text(asset.Symbol)
 	}
 	payer, payee := unlessZero(l.From), unlessZero(l.To)
 	return []string{
 		l.paymentID, t.Status, l.Type.Name(), amount, symbol, OrEmpty(payer), OrEmpty(payee), text(strings.ToValidUTF8(l.Reference, "\uFFFD")),
 		l.Amount.String(), OrEmpty(unlessZero(l.Other)), t.Hash.String(), strconv.FormatUint(at.Height, 10),
-		text(NameOf(ctx, payer)), text(NameOf(ctx, payee)),
+		text(NameOf(ctx, payer)), text(NameOf(ctx, payee)), text(assets[l.received].Symbol),
 	}
 }
 

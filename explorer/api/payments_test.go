@@ -72,7 +72,7 @@ func TestPaymentsAPIFiltersSumsAndExportsPayments(t *testing.T) {
 		t.Fatalf("the export has %d rows, %v", len(rows), err)
 	}
 	want := []string{"P1-1-1000", rows[legs][1], "transfer", "0.000000000000000001", "COIN", alice.String(), bob.String(), "'=INV-1000", "", "",
-		chain.At(1).Txs[0].Hash.String(), "1", "", ""}
+		chain.At(1).Txs[0].Hash.String(), "1", "", "", "", "", "", "", ""}
 	if !slices.Equal(rows[legs], want) || !strings.HasSuffix(rows[legs][1], "+09:00") || rows[2][7] != "'0042" {
 		t.Errorf("the export has the rows %q and %q", rows[2], rows[legs])
 	}

@@ -12,9 +12,22 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
-var paymentColumns = []string{
+var paymentColumns = append([]string{
 	"payment id", "time", "type", "amount", "asset", "payer", "payee", "reference", "hold reference", "hold", "transaction", "as of height",
 	"payer name", "payee name",
+}, conversionColumns...)
+
+// conversionColumns are empty except in a converted payment, or the transfer of reserves that settles it.
+var conversionColumns = []string{"paid asset", "received asset", "settled payment id", "settled payer", "settled payee"}
+
+func conversionCells(c *query.Conversion, s *query.Settled, text func(string) string) []string {
+	switch {
+	case c != nil:
+		return []string{text(c.Paid.Symbol), text(c.Received.Symbol), "", "", ""}
+	case s != nil:
+		return []string{"", "", s.ID, s.Payer.String(), s.Payee.String()}
+	}
+	return make([]string, len(conversionColumns))
 }
 
 // paymentsCSV streams all matching payments page by page, so that its memory use is constant.
@@ -52,11 +65,11 @@ func (s *server) paymentsCSV(ctx context.Context, in *struct {
 }
 
 func paymentRow(ctx context.Context, m query.Movement, zone Zone, at query.AsOf, text func(string) string) []string {
-	return []string{
+	return append([]string{
 		m.ID, zone.rfc3339(m.Time), m.Type, describe.PlainDecimal(m.Amount, m.Decimals), text(m.Symbol),
 		OrEmpty(m.From), OrEmpty(m.To), text(m.ShownReference()), text(m.HoldReference), OrEmpty(m.Hold), OrEmpty(m.Hash),
 		strconv.FormatUint(at.Height, 10), text(NameOf(ctx, m.From)), text(NameOf(ctx, m.To)),
-	}
+	}, conversionCells(m.Conversion, m.Settled, text)...)
 }
 
 // OrEmpty formats an optional value, or returns "" for nil.

@@ -56,6 +56,8 @@ func (s *server) routes() []routeGroup {
 		{"Payments", "Single payments, and filtered lists with counts and sums", []route{
 			{"/payments", filtered, read(s.listPayments), huma.Operation{OperationID: "listPayments", Summary: "Find payments, with their count and sums",
 				Description: "Payments are the movements that change who owns an amount: transfers, captures, issues, redemptions and clawbacks. " +
+					"A payment between two deposit assets is one transfer or capture with a `conversion`. The banks' `reservesMoved` is " +
+					"listed only if the request names an asset, an account or that type. " +
 					"All filters can be combined, and both ends of the period are inclusive. A request checks at most 5,000 candidates. " +
 					"If there are more, `totals.exact` is false, `totals.sums` is null, and a page can be short without being the last."}},
 			{"/payments.csv", filtered, read(s.paymentsCSV), huma.Operation{OperationID: "exportPayments", Summary: "Export payments as CSV",
@@ -121,7 +123,7 @@ func (s *server) routes() []routeGroup {
 		}},
 		{"Movements", "Transfers and other balance changes", []route{
 			{"/movements", checked, read(s.movements), huma.Operation{OperationID: "listMovements", Summary: "List movements in chain order",
-				Description: "Movements are transfers, issues, redemptions, clawbacks and holds. " +
+				Description: "Movements are transfers, issues, redemptions, clawbacks, holds, and transfers of reserves between banks. " +
 					"With the `type` filter, a page can be short without being the last."}},
 		}},
 		{"Accounts", "Current and past balances, statements and keys", []route{
@@ -171,7 +173,8 @@ func (s *server) routes() []routeGroup {
 			{"/assets", filtered, read(s.assets), huma.Operation{OperationID: "listAssets", Summary: "List assets by symbol"}},
 			{"/assets/{asset}", filtered, read(s.oneAsset), huma.Operation{OperationID: "getAsset", Summary: "Get an asset"}},
 			{"/assets/{asset}/events", denied, read(s.assetEvents), huma.Operation{OperationID: "listAssetEvents", Summary: "List an asset's events",
-				Description: "Includes pauses, changes of issuer and metadata, and holder approvals and freezes. Movements are listed separately."}},
+				Description: "Includes pauses, changes of issuer and metadata, holder approvals and freezes, and choices of the asset. " +
+					"Movements are listed separately."}},
 			{"/assets/{asset}/movements", denied, read(s.assetMovements), huma.Operation{
 				OperationID: "listAssetMovements",
 				Summary:     "List an asset's movements",
@@ -190,13 +193,18 @@ func (s *server) routes() []routeGroup {
 			}},
 			// Denied, because its steps are other customers' issues and redemptions.
 			{"/assets/{asset}/supply", denied, read(s.supply), huma.Operation{OperationID: "getSupplySeries", Summary: "Get an asset's supply over time"}},
+			{"/assets/{asset}/reconciliation", denied, read(s.reconciliation), huma.Operation{
+				OperationID: "getReconciliation",
+				Summary:     "Reconcile a deposit asset's supply and reserve over a period",
+				Description: "The period is that of a statement, so the `to` parameter is exclusive. Other assets have only their opening and closing supply.",
+			}},
 		}},
 		{"Holds", "Amounts reserved for a payee", []route{
 			{"/holds", filtered, read(s.holds), huma.Operation{OperationID: "listHolds", Summary: "List holds",
 				Description: "A hold reserves an amount for a payee. The list includes open and ended holds."}},
 			{"/holds/{hold}", filtered, read(s.hold), huma.Operation{OperationID: "getHold", Summary: "Get a hold"}},
 		}},
-		{"Allowances", "Limited rights to pay, issue or admit accounts for another account", []route{
+		{"Allowances", "Limited rights to act for another account", []route{
 			{"/allowances", filtered, read(s.listAllowances), huma.Operation{
 				OperationID: "listAllowances",
 				Summary:     "List allowances by owner or spender",

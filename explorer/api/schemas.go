@@ -9,6 +9,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -134,10 +135,10 @@ func writeDocument(o *huma.OpenAPI) []byte {
 	return b
 }
 
-// movementType is the name of an event type that moves funds.
+// movementType is the name of one of query.MovementTypes.
 type movementType string
 
-func (movementType) Schema(huma.Registry) *huma.Schema { return enumOf(ledger.MovementTypes()) }
+func (movementType) Schema(huma.Registry) *huma.Schema { return enumOf(query.MovementTypes) }
 
 // enumOf returns the schema of a string that names one of the event types.
 func enumOf(types []ledger.EventType) *huma.Schema {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // StatementParams select a statement.
@@ -21,7 +22,13 @@ type StatementParams struct {
 }
 
 func (in StatementParams) filter(p *parser) query.StatementFilter {
-	from, to := in.times(p)
+	from, to := in.bounds(p)
+	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
+}
+
+// bounds returns the period of a statement, whose end is exclusive.
+func (in ZonedPeriodParams) bounds(p *parser) (from, to *ledger.UnixTime) {
+	from, to = in.times(p)
 	p.requireClosed(to, startsQuarterHour)
 	// A statement's end is exclusive, and block times are whole seconds, so an end at 23:59:59.999 includes that second.
 	if to != nil && (in.To == "" || hasFraction(in.To)) {
@@ -30,7 +37,7 @@ func (in StatementParams) filter(p *parser) query.StatementFilter {
 	if from != nil && hasFraction(in.From) { // the previous statement can end at the same time
 		*from++
 	}
-	return query.StatementFilter{Account: in.address, Asset: p.asset(in.Asset), From: from, To: to}
+	return from, to
 }
 
 // startsQuarterHour reports whether a time can be midnight in some zone. A program that sends Unix seconds, or a time
@@ -84,10 +91,10 @@ func (f statementFile) name() string {
 type statementLines = iter.Seq2[*query.StatementLine, error]
 
 // statementColumns are the columns of a CSV statement. New columns must be added at the end.
-var statementColumns = []string{
+var statementColumns = append([]string{
 	"time", "height", "index", "type", "in", "out", "set aside", "set free", "counterparty", "reference", "available", "held", "transaction",
 	"memo", "as of height", "entry id", "payment id", "asset", "counterparty name",
-}
+}, conversionColumns...)
 
 func (s *server) statementCSV(ctx context.Context, in *struct {
 	StatementParams
@@ -154,5 +161,6 @@ func (f statementFile) movementRow(ctx context.Context, l *query.StatementLine, 
 	row[13] = text(l.Memo)
 	row[15] = l.EntryID
 	row[16] = l.ID
+	copy(row[19:], conversionCells(l.Conversion, l.Settled, text))
 	return row
 }

@@ -115,6 +115,9 @@ var operations = map[string]func(*asker) string{
 		return "/assets/" + a.asset() + "/movements?" + a.orders()
 	},
 	"/assets/{asset}/holders": func(a *asker) string { return "/assets/" + a.asset() + "/holders?" + a.one("", "limit=100") },
+	"/assets/{asset}/reconciliation": func(a *asker) string {
+		return "/assets/" + a.asset() + "/reconciliation?" + a.one("", a.period())
+	},
 	"/assets/{asset}/supply": func(a *asker) string {
 		return "/assets/" + a.asset() + "/supply?" + a.one("", a.period(), "points=400")
 	},

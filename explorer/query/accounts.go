@@ -34,7 +34,8 @@ type Account struct {
 	IsMember   bool            `json:"isMember"` // the account is a member's admin account
 	Issues     uint64          `json:"issues"`   // number of assets that the account currently issues
 
-	Restrictions []Restriction `json:"restrictions" doc:"Why the account cannot pay, even if its status is active. Bound keys get no past member status"`
+	Restrictions   []Restriction   `json:"restrictions" doc:"Why the account cannot pay, even if its status is active. Bound keys get no past member status"`
+	DepositChoices []DepositChoice `json:"depositChoices,omitempty" doc:"The deposit assets that the account has chosen to receive, for up to 100 reserve assets; omitted in lists"`
 }
 
 // AccountChange is an account's record after a block that changed it.
@@ -149,6 +150,7 @@ func (r *Reader) Account(ctx context.Context, account crypto.Address, at Moment)
 		a := one(q, "account", q.scanAccount, "SELECT "+accountColumns+" FROM accounts d "+accountJoins+" WHERE d.account = ?", account[:])
 		a.set(past)
 		a.Restrictions = q.restrictionsBefore(past, end)
+		a.DepositChoices = q.choicesBefore(account, end)
 		a.Stamp, a.MemberName = q.stamp(end), ""
 		if a.Member != nil {
 			q.find("member", "SELECT name FROM members WHERE member = ?", []any{a.Member[:]}, &a.MemberName)

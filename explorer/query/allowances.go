@@ -21,7 +21,7 @@ type AllowanceFilter struct {
 type Allowance struct {
 	wire.Allowance
 	Symbol   string `json:"symbol" doc:"The asset's symbol; empty if the purpose is 'admit'"`
-	Decimals uint8  `json:"decimals"`
+	Decimals uint8  `json:"decimals" doc:"The decimals of the amounts; 0 if they count operations"`
 	Granted  Place  `json:"granted"` // the last grant or change of terms
 }
 
@@ -79,18 +79,25 @@ func (q *reading) showAllowances(records []store.AllowanceRecord) []Allowance {
 	out := []Allowance{}
 	for _, r := range records {
 		if a, ok := r.At(ledger.UnixTime(q.newest().Time)); ok {
-			out = append(out, Allowance{wire.AllowanceOf(a), refs[a.Asset].Symbol, refs[a.Asset].Decimals, at[r.Granted]})
+			ref := refs[a.Asset]
+			if a.Purpose.Counts() {
+				ref.Decimals = 0
+			}
+			out = append(out, Allowance{wire.AllowanceOf(a), ref.Symbol, ref.Decimals, at[r.Granted]})
 		}
 	}
 	q.markDormant(out)
 	return out
 }
 
-// markDormant marks the allowances to issue whose owner is no longer the issuer.
+// forIssuer reports whether the allowance works only while its owner is the asset's issuer.
+func (a Allowance) forIssuer() bool { return a.Purpose == ledger.PurposeIssue || a.Purpose.Delegated() }
+
+// markDormant marks the allowances for an issuer's work whose owner is no longer the issuer.
 func (q *reading) markDormant(list []Allowance) {
 	var assets []any
 	for _, a := range list {
-		if a.Purpose == ledger.PurposeIssue {
+		if a.forIssuer() {
 			assets = append(assets, a.Asset[:])
 		}
 	}
@@ -104,7 +111,7 @@ func (q *reading) markDormant(list []Allowance) {
 		}
 	}
 	for i, a := range list {
-		list[i].Dormant = a.Purpose == ledger.PurposeIssue && issuers[*a.Asset] != a.Owner
+		list[i].Dormant = a.forIssuer() && issuers[*a.Asset] != a.Owner
 	}
 }
 

@@ -24,7 +24,7 @@ type Asset struct {
 	Issuer       crypto.Address `json:"issuer"`
 	Cap          ledger.Amount  `json:"cap"` // "0" means no cap, other than the maximum of 2^128 - 1
 	Supply       ledger.Amount  `json:"supply"`
-	Flags        []string       `json:"flags"` // any of freezable, clawback and restricted
+	Flags        []string       `json:"flags"` // any of freezable, clawback, restricted and deposit
 	Status       string         `json:"status"`
 	URI          string         `json:"uri"`
 	DocumentHash *crypto.Hash   `json:"documentHash"`
@@ -33,6 +33,9 @@ type Asset struct {
 	Created      Place          `json:"created"`
 	Settlement   bool           `json:"settlement"` // plain Ethereum value transfers move this asset
 	Partial      bool           `json:"partial,omitempty" doc:"True if the API key is bound to accounts; 'holders' and 'movements' are then 0"`
+	Deposit      *Deposit       `json:"deposit,omitempty" doc:"Only for a deposit asset"`
+
+	deposit *store.DepositRecord // for addDeposit
 }
 
 // SupplyPoint is an asset's supply at a time.
@@ -65,6 +68,7 @@ func (q *reading) scanAsset(scan store.Scanner) (a Asset, err error) {
 	a.Supply = r.Supply
 	a.Status = r.Status.String()
 	a.URI = r.URI
+	a.deposit = r.Deposit
 	a.Flags = describe.FlagNames(r.Flags)
 	a.Settlement = settlement == a.Asset
 	a.Created = placeOf(int64(r.Created), ms)
@@ -86,7 +90,11 @@ func (r *Reader) Assets(ctx context.Context, f AssetFilter, p Page) (*List[Asset
 		if f.Status != "" {
 			l.only("d.status = ?", int64(status(q, f.Status, assetStatuses)))
 		}
-		return page(q, l, q.matchCursor(p, f), q.scanAsset)
+		out := page(q, l, q.matchCursor(p, f), q.scanAsset)
+		for i := range out.Items {
+			q.addDeposit(&out.Items[i])
+		}
+		return out
 	})
 }
 
@@ -113,6 +121,8 @@ func (r *Reader) AssetBySymbol(ctx context.Context, symbol string) (*Asset, erro
 
 func (r *Reader) oneAsset(ctx context.Context, where string, arg any) (*Asset, error) {
 	return peek(ctx, r, func(q *reading) *Asset {
-		return one(q, "asset", q.scanAsset, "SELECT "+assetColumns+" FROM assets d "+assetJoins+" WHERE "+where, arg)
+		a := one(q, "asset", q.scanAsset, "SELECT "+assetColumns+" FROM assets d "+assetJoins+" WHERE "+where, arg)
+		q.addDeposit(a)
+		return a
 	})
 }

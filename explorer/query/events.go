@@ -21,8 +21,11 @@ type Event struct {
 
 // PaymentID returns the ID of the event's movement, or "" if the event moves no funds.
 func (e Event) PaymentID() string {
-	if !slices.Contains(ledger.MovementTypes(), e.Event.Type) {
+	switch {
+	case e.Event.Type.Movement().IsZero():
 		return ""
+	case e.Event.Type == ledger.EventPaidIn:
+		return paymentID(e.Place, e.Order-store.PaidInOffset)
 	}
 	return paymentID(e.Place, e.Order)
 }
@@ -88,7 +91,7 @@ func (m *Movement) event(kind ledger.EventType) ledger.Event {
 }
 
 // AssetEvents lists an asset's events other than movements: pauses, changes of issuer and metadata,
-// and holder approvals and freezes.
+// holder approvals and freezes, and the choices of a deposit asset.
 func (r *Reader) AssetEvents(ctx context.Context, asset crypto.Address, p Page) (*List[Event], error) {
 	l := &list{letter: 'E', what: "events", from: "events", args: []any{asset[:]}, numbers: []string{"position", "n"}, span: everything,
 		where:   "asset = ? AND type <> 21 AND type <> 22 AND type <> 24", // excludes movements, which have their own list

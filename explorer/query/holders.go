@@ -87,6 +87,14 @@ func (q *reading) changedHolders(asset crypto.Address) []Holder {
 	const later = "movements WHERE asset = ? AND position >= ?"
 	end := q.end()
 	movements := q.countUpTo(q.rewindLimit, later, asset[:], end)
+	changed := sqlOf("SELECT payer AS account, asset FROM "+later+" AND payer IS NOT NULL UNION SELECT payee, asset FROM "+later+
+		" AND payee IS NOT NULL", asset[:], end, asset[:], end)
+	if q.isDeposit(&asset) { // supplies has the payments that converted into the asset
+		const received = "supplies WHERE asset = ? AND position >= ?"
+		movements = max(movements, q.countUpTo(q.rewindLimit, received, asset[:], end))
+		changed = changed.inside("", " UNION SELECT m.payee, d.asset FROM (SELECT * FROM "+received+") d "+q.db.JoinMovement()+
+			" WHERE m.payee IS NOT NULL", asset[:], end)
+	}
 	if q.countUpTo(movements, "holdings WHERE asset = ?", asset[:]) < movements {
 		return q.balancesOf(sqlOf("SELECT account, asset FROM holdings h WHERE asset = ? AND"+
 			" (SELECT position FROM entries e WHERE e.account = h.account AND e.asset = h.asset ORDER BY position DESC LIMIT 1) >= ?", asset[:], end), end)
@@ -94,10 +102,7 @@ func (q *reading) changedHolders(asset crypto.Address) []Holder {
 	if movements == q.rewindLimit {
 		q.fail(&InvalidError{"cursor", "has expired because too many balances changed after the first page; request the first page again"})
 	}
-	return q.balancesOf(sqlOf(
-		"SELECT payer AS account, asset FROM "+later+" AND payer IS NOT NULL UNION SELECT payee, asset FROM "+later+
-			" AND payee IS NOT NULL",
-		asset[:], end, asset[:], end), end)
+	return q.balancesOf(changed, end)
 }
 
 // balancesOf returns balances before a position, sorted by account. The query `holdings` selects the columns account

@@ -32,6 +32,7 @@ type Hold struct {
 	Expiry    uint64        `json:"expiry"`
 	Reference string        `json:"reference"`
 	Status    string        `json:"status"`
+	Committed bool          `json:"committed" doc:"True if the payer's bank sets reserves aside for the hold while it is open, because its payee had chosen another bank"`
 	Created   Place         `json:"created"`
 	Ended     *Place        `json:"ended"` // null while the hold is open
 }
@@ -134,6 +135,7 @@ func (q *reading) showHolds(list []holdRow) []Hold {
 			Expiry:    uint64(h.Expiry),
 			Reference: h.Reference,
 			Status:    h.Status.String(),
+			Committed: h.Committed,
 			Created:   at[h.Created],
 		}
 		if h.Ended > 0 {

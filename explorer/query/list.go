@@ -15,15 +15,16 @@ type list struct {
 	letter byte   // identifies the list's cursors
 	what   string // the list's name in errors
 
-	from    string // the table
-	also    string // a second source of rows, disjoint from the first; empty for none
-	where   string // a condition on the leading columns of an index
-	or      string // an alternative condition with the same parameters; empty for none
-	orFrom  string // replaces from for the alternative condition, if it needs another index
-	args    []any
-	numbers []string // the index's next columns, which are the sort keys: first integers,
-	texts   []string // then byte strings; one or two keys in total
-	span    span     // bounds the first integer key
+	from     string // the table
+	also     string // a second source of rows, disjoint from the first; empty for none
+	where    string // a condition on the leading columns of an index
+	or       string // an alternative condition with the same parameters; empty for none
+	orFrom   string // replaces from for the alternative condition, if it needs another index
+	overlaps bool   // a row can satisfy both conditions
+	args     []any
+	numbers  []string // the index's next columns, which are the sort keys: first integers,
+	texts    []string // then byte strings; one or two keys in total
+	span     span     // bounds the first integer key
 
 	segmented bool // the indexes start with the column segment, and the conditions include store.EverySegment
 
@@ -104,7 +105,7 @@ func (l *list) rows(after []any, p Page, scanLimit int) (string, []any) {
 		return parts[0].text, parts[0].args
 	}
 	union := "UNION ALL"
-	if len(l.accounts) > 1 { // a row can concern several of the accounts
+	if l.overlaps || len(l.accounts) > 1 { // a row can concern several of the accounts
 		union = "UNION"
 	}
 	// Each subquery stops after scanLimit rows, so only the first scanLimit rows of the union have no gaps.

@@ -236,7 +236,7 @@ func (b *book) showsEnough(t *testing.T) {
 		most[purse{m.From, m.Asset}]++
 	}
 	for _, kind := range ledger.MovementTypes() {
-		if seen[kind.Name()] == 0 {
+		if seen[kind.Name()] == 0 && !kind.Converts() { // conversions_test.go has those
 			t.Fatalf("the chain has no %s", kind.Name())
 		}
 	}

@@ -16,8 +16,8 @@ import (
 // Asset, Account, Asset, or Reference. If other fields are also set, or if only Account is set, a page can have
 // fewer items than its limit.
 type MovementFilter struct {
-	Account   *crypto.Address // the account whose balance changed; a hold affects its payee only when captured
-	Asset     *crypto.Address
+	Account   *crypto.Address  // the account whose balance changed; a hold affects its payee only when captured
+	Asset     *crypto.Address  // matches both assets of a conversion or, with Account, the account's side
 	Reference string           // normalized and case-insensitive; also matches the reference of a capture's hold
 	Type      string           // as in Movement.Type
 	Kind      string           // the transaction's kind; excludes block-level movements
@@ -30,8 +30,8 @@ type Movement struct {
 	Place
 	Order uint32       `json:"order"` // index among the events at this position
 	Hash  *crypto.Hash `json:"hash"`  // the transaction's hash; null for a block-level movement
-	// Type is the event type: transfer, issue, redeem, clawback, holdCreated, holdCaptured or
-	// holdReleased.
+	// Type is the event type: transfer, issue, redeem, clawback, holdCreated, holdCaptured,
+	// holdReleased or reservesMoved. A converted payment is a transfer or a holdCaptured.
 	Type string `json:"type"`
 	AssetRef
 	From      *crypto.Address `json:"from"` // null for an issue
@@ -42,6 +42,9 @@ type Movement struct {
 	// HoldReference is the reference of the hold that a capture draws on. It is empty for other movements.
 	HoldReference string          `json:"holdReference"`
 	Spender       *crypto.Address `json:"spender,omitempty" doc:"The account that paid or issued the amount under an allowance; omitted for other movements"`
+
+	Conversion *Conversion `json:"conversion,omitempty" doc:"Only in a payment between two deposit assets. 'asset' is then one of the two: that of the requested account, asset or payee, and otherwise the paid one"`
+	Settled    *Settled    `json:"settled,omitempty" doc:"Only if the type is reservesMoved: the payment that the two banks settled"`
 }
 
 // DirectDebit reports whether the payee collected the payment under an allowance.
@@ -67,11 +70,11 @@ func scanMovement(scan store.Scanner) (m Movement, err error) {
 	return m, ErrCorrupt
 }
 
-func (q *reading) movementType(name string) int64 {
+func (q *reading) movementType(name string) ledger.EventType {
 	var names []string
-	for _, t := range ledger.MovementTypes() {
+	for _, t := range MovementTypes {
 		if t.Name() == name {
-			return int64(t)
+			return t
 		}
 		names = append(names, t.Name())
 	}
@@ -104,6 +107,10 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 			l.args = []any{f.Account[:], f.Asset[:]}
 		case f.Asset != nil:
 			l.where, l.args = "asset = ?", []any{f.Asset[:]}
+			if q.isDeposit(f.Asset) { // supplies has the payments that converted into the asset
+				l.from, l.orFrom = "(SELECT asset, position, n FROM movements) k", "(SELECT asset, position, n FROM supplies) k"
+				l.or, l.overlaps = l.where, true
+			}
 		case f.Account == nil && reference != nil:
 			every := q.db.EverySegment(store.Movements)
 			l.from, l.where = "movements"+q.db.IndexedBy("movements_reference"), every+" AND reference_key = ?"
@@ -117,7 +124,7 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 			l.only("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference)
 		}
 		if f.Type != "" {
-			l.only("m.type = ?", q.movementType(f.Type))
+			l.only(hasType(q.movementType(f.Type)))
 		}
 		if f.Kind != "" {
 			l.only("t.kind = ?", q.kind(f.Kind))
@@ -128,7 +135,7 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 		} else {
 			out = page(q, l, p, scanMovement)
 		}
-		nameAssets(q, out.Items, func(m *Movement) *AssetRef { return &m.AssetRef })
+		q.present(viewpoint{accounts: q.scope(f.Account), asset: f.Asset}, pointersTo(out.Items)...)
 		return out
 	})
 }

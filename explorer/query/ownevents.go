@@ -16,7 +16,8 @@ import (
 // This file finds a bound key's events in a batch without reading the other legs. Events have no index by account,
 // so it starts from the key's entries, and relies on the order of a transfer's events:
 //
-//	for each leg:        allowanceUsed (in a transferFrom), accountCreated (if the payee is new), transfer
+//	for each leg:        allowanceUsed (in a transferFrom), accountCreated (if the payee is new), and then
+//	                     either transfer, or paidOut, reservesMoved and paidIn
 //	after the last leg:  allowanceEnded, for each allowance that is exhausted
 //
 // The stored events of other operations are all inspected, because nothing else leads to the arbiter of a hold.
@@ -70,7 +71,7 @@ func (q *reading) ownParts(txs []outline) map[int64]ownPart {
 		q.addStored(own, atPositions(inspected).inside("SELECT position, n, body FROM events WHERE ", ""))
 	}
 	if len(transfers) > 0 {
-		q.addStored(own, q.entriesAt("position, n, side", transfers).inside(eventsBeforeLegs, twoSteps))
+		q.addStored(own, q.entriesAt("position, n, side", transfers).inside(eventsAroundLegs, steps))
 	}
 	parts := map[int64]ownPart{}
 	for _, t := range txs {
@@ -84,13 +85,14 @@ func (q *reading) ownParts(txs []outline) map[int64]ownPart {
 	return parts
 }
 
-// eventsBeforeLegs selects, for each entry d, the payer's allowanceUsed or the payee's accountCreated from the two
-// preceding events. The subquery makes both databases look up single rows.
-var eventsBeforeLegs = fmt.Sprintf("SELECT d.position, d.n - s.back, coalesce((SELECT body FROM events e WHERE e.position = d.position"+
-	" AND e.n = d.n - s.back AND e.type = CASE d.side WHEN 0 THEN %d ELSE %d END), '') FROM ",
-	ledger.EventAllowanceUsed, ledger.EventAccountCreated)
+// eventsAroundLegs selects, for each entry d, the payer's allowanceUsed or the payee's accountCreated from the two
+// preceding events, and the events of a conversion from its own and the two following ones. The entries of both
+// customers have the index of paidOut. The subquery makes both databases look up single rows.
+var eventsAroundLegs = fmt.Sprintf("SELECT d.position, d.n - s.back, coalesce((SELECT body FROM events e WHERE e.position = d.position"+
+	" AND e.n = d.n - s.back AND CASE WHEN s.back <= 0 THEN e.type IN (%d, %d, %d) WHEN d.side = 0 THEN e.type = %d ELSE e.type = %d END), '') FROM ",
+	ledger.EventPaidOut, ledger.EventReservesMoved, ledger.EventPaidIn, ledger.EventAllowanceUsed, ledger.EventAccountCreated)
 
-const twoSteps = " CROSS JOIN (SELECT 1 AS back UNION ALL SELECT 2) s"
+const steps = " CROSS JOIN (SELECT column1 AS back FROM (VALUES (2), (1), (0), (-1), (-2)) v) s"
 
 // exhausted returns the number of allowances that the events use up for good.
 func exhausted(events []Event) (n int) {

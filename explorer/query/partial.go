@@ -143,18 +143,13 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView
 		t.Memo = seen.memo(t.Memo)
 		t.SizeBytes = 0
 		t.Events = uint64(seen.count())
-		t.Movements = 0
 		t.First = nil
-		for _, e := range seen.events {
-			if e.PaymentID() == "" {
-				continue
-			}
-			if t.Movements++; t.Movements == 1 {
-				firsts, partial[t.position()] = append(firsts, match{movementKey: movementKey{t.position(), int64(e.Order)}}), t
-			}
+		moves := MovementEvents(seen.events)
+		if t.Movements = uint64(len(moves)); len(moves) > 0 {
+			firsts, partial[t.position()] = append(firsts, match{movementKey: movementKey{t.position(), int64(moves[0].Order)}}), t
 		}
 	}
-	for _, m := range q.movementsOf(firsts, Page{}) {
+	for _, m := range q.movementsOf(firsts, Page{}, q.keysViewpoint()) {
 		partial[m.position()].First = &m
 	}
 	return views

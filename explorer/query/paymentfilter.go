@@ -4,7 +4,6 @@ import (
 	"maps"
 	"math/big"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -22,13 +21,18 @@ const (
 // newPaymentScan translates a filter into SQL conditions, and into the indexes that can find its candidates. The
 // indexes that are usually most selective come first.
 func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
-	s := &paymentScan{reading: q, accounts: q.scope(f.Account), page: p}
-	s.ofType(f.Type)
+	s := &paymentScan{reading: q, viewpoint: viewpoint{q.scope(f.Account), f.Asset, f.Payee != nil}, page: p}
+	s.ofType(f)
+	ofAsset, eitherSide := s.inAsset(f)
+	balances := f // selects the balances whose entries lead to every match
+	if eitherSide {
+		balances.Asset = nil
+	}
 	if f.Payee != nil {
-		s.ofAccount(*f.Payee, f.Asset, "side = 1", sqlOf("m.payee = ?", f.Payee[:]))
+		s.ofAccount(*f.Payee, balances.Asset, "side = 1", sqlOf("m.payee = ?", f.Payee[:]))
 	}
 	if f.Payer != nil {
-		s.ofAccount(*f.Payer, f.Asset, "side <> 1", sqlOf("m.payer = ?", f.Payer[:]))
+		s.ofAccount(*f.Payer, balances.Asset, "side <> 1", sqlOf("m.payer = ?", f.Payer[:]))
 	}
 	if f.Account != nil {
 		s.ofAccount(*f.Account, f.Asset, "", sqlOf("(m.payer = ? OR m.payee = ?)", f.Account[:], f.Account[:]))
@@ -39,30 +43,56 @@ func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
 	if f.Min != nil || f.Max != nil {
 		s.withAmount(f)
 	}
-	rest := sqlOf("1 = 1")
-	if f.Asset != nil {
-		rest = sqlOf("asset = ?", f.Asset[:])
-		s.conditions = append(s.conditions, sqlOf("m.asset = ?", f.Asset[:]))
-	}
 	if q.binding() != nil {
-		s.indexes = []paymentIndex{q.ownEntries(f)}
+		s.indexes = []paymentIndex{q.ownEntries(balances)}
 	} else if !slices.ContainsFunc(s.indexes, paymentIndex.chronological) {
-		s.indexes = append(s.indexes, paymentIndex{{table: "movements", where: rest}})
+		s.indexes = append(s.indexes, ofAsset)
 	}
 	return s
 }
 
-func (s *paymentScan) ofType(name string) {
-	var names, numbers []string
+// inAsset adds the condition on the asset, and returns the index of its movements, or of all movements.
+//
+// A conversion matches both of its assets, so that a search finds it whether it names the asset that was requested
+// or the one that was paid. eitherSide is then true if a party's entry can be in the other asset. But a list of an
+// account's payments in an asset has only those that changed that balance, as its statement does.
+func (s *paymentScan) inAsset(f PaymentFilter) (index paymentIndex, eitherSide bool) {
+	if f.Asset == nil {
+		return paymentIndex{{table: "movements", where: sqlOf("1 = 1")}}, false
+	}
+	where, paid := sqlOf("asset = ?", f.Asset[:]), sqlOf("m.asset = ?", f.Asset[:])
+	if !s.isDeposit(f.Asset) {
+		s.conditions = append(s.conditions, paid)
+		return paymentIndex{{table: "movements", where: where}}, false
+	}
+	received := receivedIn(*f.Asset)
+	if f.Account != nil { // without this filter, a bound key's own entries have the same effect
+		paid = paid.inside("", " AND (NOT "+isConverted+" OR m.payer = ?)", f.Account[:])
+		received = received.inside("", " AND m.payee = ?", f.Account[:])
+	}
+	s.conditions = append(s.conditions, anyOf([]fragment{paid, received}))
+	return paymentIndex{{table: "movements", where: where}, {table: "supplies", where: where}}, f.Payer != nil || f.Payee != nil
+}
+
+// wantsReserves reports whether the filter can single out transfers of reserves. In other lists, each would repeat the
+// payment that it settles.
+func (f PaymentFilter) wantsReserves() bool {
+	return f.Type != "" || f.Asset != nil || f.Account != nil || f.Payer != nil || f.Payee != nil
+}
+
+func (s *paymentScan) ofType(f PaymentFilter) {
+	var names []string
+	var types []ledger.EventType
 	for _, t := range PaymentTypes {
-		if names = append(names, t.Name()); name == "" || name == t.Name() {
-			numbers = append(numbers, strconv.Itoa(int(t)))
+		names = append(names, t.Name())
+		if (f.Type == "" || f.Type == t.Name()) && (t != ledger.EventReservesMoved || f.wantsReserves() || s.binding() != nil) {
+			types = append(types, t)
 		}
 	}
-	if len(numbers) == 0 {
+	if len(types) == 0 {
 		s.fail(&InvalidError{"type", "must be one of " + strings.Join(names, ", ")})
 	}
-	s.conditions = append(s.conditions, sqlOf("m.type IN ("+strings.Join(numbers, ", ")+")"))
+	s.conditions = append(s.conditions, sqlOf(hasType(types...)))
 }
 
 // paymentScan.ofAccount uses the account's entries, which are in chain order within each asset. `sides` selects
@@ -123,8 +153,11 @@ func (s *paymentScan) withAmount(f PaymentFilter) {
 			where, sortedBy = sqlOf("amount = ?", bounds[0]), ""
 		}
 		index = append(index, s.segmentedRange("movements_amount", where, sortedBy))
-		either = append(either, sqlOf("m.amount BETWEEN ? AND ? AND m.asset IN ("+store.Marks(len(groups[decimals]))+")",
-			slices.Concat(bounds, groups[decimals])...))
+		condition := sqlOf("m.amount BETWEEN ? AND ?", bounds...)
+		if f.Asset == nil { // otherwise inAsset checks the asset
+			condition = condition.inside("", " AND m.asset IN ("+store.Marks(len(groups[decimals]))+")", groups[decimals]...)
+		}
+		either = append(either, condition)
 	}
 	s.conditions, s.indexes = append(s.conditions, anyOf(either)), append(s.indexes, index)
 }

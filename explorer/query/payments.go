@@ -15,12 +15,12 @@ import (
 
 // PaymentTypes are the types of movement that count as payments: those that change who owns the amount. The sums of
 // an account's payments therefore equal the totals in and out on its statement. Placing or releasing a hold is
-// not a payment.
-var PaymentTypes = slices.DeleteFunc(ledger.MovementTypes(), func(t ledger.EventType) bool { return !t.Movement().ChangesOwner() })
+// not a payment. A transfer of reserves is listed only if the filter asks for it; see PaymentFilter.wantsReserves.
+var PaymentTypes = slices.DeleteFunc(slices.Clone(MovementTypes), func(t ledger.EventType) bool { return !t.Movement().ChangesOwner() })
 
 // PaymentFilter selects the payments that match all of its fields. Unset fields match everything.
 type PaymentFilter struct {
-	Asset        *crypto.Address
+	Asset        *crypto.Address // see paymentScan.inAsset for conversions
 	Payer, Payee *crypto.Address
 	Account      *crypto.Address  // the payer or the payee
 	Min, Max     *big.Rat         // inclusive, in whole units of each payment's asset; not negative
@@ -80,13 +80,16 @@ func (r *Reader) Payment(ctx context.Context, id string) (*Payment, error) {
 		return nil, &InvalidError{"id", "must be a payment ID such as P812-4-0"}
 	}
 	return view(ctx, r, func(q *reading) *Payment {
+		key := q.paymentKey(key)
 		p := one(q, "a payment", func(scan store.Scanner) (p Payment, err error) {
 			p.Movement, err = scanMovement(func(into ...any) error { return scan(append(into, &p.Memo, &p.Movements)...) })
 			return p, err
 		}, "SELECT "+movementColumns+", coalesce(t.memo, ''), coalesce(t.movements, 0) FROM movements m "+movementJoins+
 			" WHERE m.position = ? AND m.n = ?", key.position, key.n)
 		q.restrictPayment(p)
-		p.Stamp, p.AssetRef = q.stamp(q.end()), q.known(p.Asset)
+		if p.Stamp = q.stamp(q.end()); q.err == nil {
+			q.present(q.keysViewpoint(), &p.Movement)
+		}
 		return p
 	})
 }
@@ -132,7 +135,7 @@ func (r *Reader) Payments(ctx context.Context, f PaymentFilter, p Page) (*Paymen
 		if last != nil {
 			out.Next = q.next(l, []any{last.position, last.n, out.Totals.inCursor()})
 		}
-		out.Items = q.movementsOf(found.matches, p)
+		out.Items = q.movementsOf(found.matches, p, s.viewpoint)
 		return out
 	})
 }
@@ -155,10 +158,12 @@ func (s *paymentScan) totalsOf(found scanResult) PaymentTotals {
 	}
 	byAsset := map[crypto.Address]*runningSum{}
 	for _, m := range found.matches {
-		if byAsset[m.asset] == nil {
-			byAsset[m.asset] = &runningSum{}
+		for _, side := range s.sidesOf(m) {
+			if byAsset[side.asset] == nil {
+				byAsset[side.asset] = &runningSum{}
+			}
+			byAsset[side.asset].add(side)
 		}
-		byAsset[m.asset].add(m)
 	}
 	sums := []PaymentSum{}
 	for asset, ref := range s.refs(slices.Collect(maps.Keys(byAsset))...) {
@@ -172,6 +177,23 @@ func (s *paymentScan) totalsOf(found scanResult) PaymentTotals {
 	slices.SortFunc(sums, func(a, b PaymentSum) int { return cmp.Compare(a.Symbol, b.Symbol) })
 	totals.Sums = &sums
 	return totals
+}
+
+// sidesOf returns a match as it counts in the sums. A conversion counts in the asset in which it is shown, or in both
+// assets if the scan's accounts paid themselves.
+func (s *paymentScan) sidesOf(m match) []match {
+	if m.received.IsZero() {
+		return []match{m}
+	}
+	paid, received := m, m
+	paid.in, received.out, received.asset = false, false, m.received
+	switch {
+	case m.in && m.out && s.asset == nil:
+		return []match{paid, received}
+	case s.showsReceived(m.out, m.in, m.received):
+		return []match{received}
+	}
+	return []match{paid}
 }
 
 // runningSum adds up the matches in one asset.
@@ -193,7 +215,7 @@ func (r *runningSum) add(m match) {
 }
 
 // movementsOf reads the complete rows of the matches.
-func (q *reading) movementsOf(matches []match, p Page) []Movement {
+func (q *reading) movementsOf(matches []match, p Page, v viewpoint) []Movement {
 	if len(matches) == 0 {
 		return []Movement{}
 	}
@@ -205,6 +227,6 @@ func (q *reading) movementsOf(matches []match, p Page) []Movement {
 	items := all(q, "payments", scanMovement, "SELECT "+movementColumns+
 		" FROM (SELECT column1 AS position, column2 AS n FROM (VALUES "+values+") v) d "+q.db.JoinMovement()+" "+movementJoins+
 		" ORDER BY d.position"+p.order()+", d.n"+p.order(), keys...)
-	nameAssets(q, items, func(m *Movement) *AssetRef { return &m.AssetRef })
+	q.present(v, pointersTo(items)...)
 	return items
 }

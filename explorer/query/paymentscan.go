@@ -133,18 +133,19 @@ func (x paymentIndex) chronological() bool {
 // paymentScan finds the payments that match one filter.
 type paymentScan struct {
 	*reading
-	page       Page             // gives the direction
-	accounts   []crypto.Address // sorted; payments are in or out from their point of view. Nil for the whole ledger
-	conditions []fragment       // on the movement m
-	indexes    []paymentIndex   // at least one is chronological
+	page       Page           // gives the direction
+	viewpoint                 // its accounts are sorted, and payments are in or out for them; nil for the whole ledger
+	conditions []fragment     // on the movement m
+	indexes    []paymentIndex // at least one is chronological
 }
 
 // A match is a payment that a scan found.
 type match struct {
 	movementKey
-	asset   crypto.Address
-	amount  [amountSize]byte
-	in, out bool // whether the payee and the payer are among the scan's accounts
+	asset    crypto.Address
+	received crypto.Address // zero unless the payment converted
+	amount   [amountSize]byte
+	in, out  bool // whether the payee and the payer are among the scan's accounts
 }
 
 type scanResult struct {
@@ -163,12 +164,16 @@ func (s *paymentScan) scan(w window, limit int) (found scanResult) {
 		limit = s.scanLimit
 	}
 	query := joinSQL([]fragment{
-		candidates.inside("SELECT d.position, d.n, m.asset, m.amount, m.payer, m.payee FROM (", ") d "+s.db.JoinMovement()),
+		candidates.inside("SELECT d.position, d.n, m.asset, m.amount, m.payer, m.payee, "+conversionColumn+" FROM (", ") d "+s.db.JoinMovement()),
 		joinSQL(s.conditions, " AND ").inside("", s.orderBy("d.")+" LIMIT ?", limit),
 	}, " WHERE d.wanted AND ")
 	var m match
 	var payer, payee []byte // nil for an issue and a redemption
-	for range s.rows("payments", query.text, query.args, &m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:]), &payer, &payee) {
+	var e conversionEvent
+	for range s.rows("payments", query.text, query.args, &m.position, &m.n, store.Bytes(m.asset[:]), store.Bytes(m.amount[:]), &payer, &payee, &e) {
+		if m.received = e.Asset; e.Asset == m.asset { // a transfer of reserves
+			m.received = crypto.Address{}
+		}
 		m.in, m.out = s.covers(payee), s.covers(payer)
 		found.matches = append(found.matches, m)
 	}

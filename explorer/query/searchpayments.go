@@ -16,7 +16,7 @@ func (s *search) payment(text string) {
 	if !ok {
 		return
 	}
-	for _, m := range s.movementsOf([]match{{movementKey: key}}, Page{}) {
+	for _, m := range s.movementsOf([]match{{movementKey: s.paymentKey(key)}}, Page{}, viewpoint{}) {
 		amount := describe.WithSymbol(describe.Decimal(m.Amount, m.Decimals), m.Symbol)
 		s.add(scoreExact, "payment", m.ID, amount, describe.Spaced(m.Type)+", "+describe.UTC(m.Time))
 	}

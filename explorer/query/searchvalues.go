@@ -99,26 +99,32 @@ const maxAmountMatches = 500
 // given decimals. If symbol is not empty, the asset must also have that symbol.
 func (s *search) moved(a ledger.Amount, decimals uint8, symbol string) {
 	type movement struct {
-		hash     crypto.Hash
-		asset    AssetRef
-		kind, ms int64
-		position int64
-		n        uint32
+		hash      crypto.Hash
+		asset     AssetRef
+		kind, ms  int64
+		position  int64
+		n         uint32
+		converted conversionEvent
 	}
 	list := all(s.reading, "movements of an amount", func(scan store.Scanner) (m movement, err error) {
-		err = scan(store.Bytes(m.hash[:]), store.Bytes(m.asset.Asset[:]), &m.kind, &m.ms, &m.position, &m.n)
+		err = scan(store.Bytes(m.hash[:]), store.Bytes(m.asset.Asset[:]), &m.kind, &m.ms, &m.position, &m.n, &m.converted)
 		return m, err
-	}, "SELECT t.hash, m.asset, m.type, b.time_ms, m.position, m.n FROM movements m"+s.db.IndexedBy("movements_amount")+
+	}, "SELECT t.hash, m.asset, m.type, b.time_ms, m.position, m.n, "+conversionColumn+" FROM movements m"+s.db.IndexedBy("movements_amount")+
 		" JOIN transactions t ON t.position = m.position JOIN blocks b ON b.height = (m.position >> 20) WHERE "+s.db.EverySegment(store.Movements)+
 		" AND m.amount = ? AND m.position > 0 ORDER BY m.segment DESC, m.position DESC, m.n DESC LIMIT ?", store.AmountBytes(a), maxAmountMatches)
 	s.more = s.more || len(list) == maxAmountMatches
 	nameAssets(s.reading, list, func(m *movement) *AssetRef { return &m.asset })
 	for i, m := range list {
-		if m.asset.Decimals != decimals || symbol != "" && m.asset.Symbol != symbol {
+		kind := ledger.EventType(m.kind)
+		if kind.Converts() && symbol != "" && m.asset.Symbol != symbol {
+			m.asset = s.reading.known(m.converted.Asset)
+		}
+		repeats := kind == ledger.EventReservesMoved && symbol == "" // the payment that it settles is listed
+		if repeats || m.asset.Decimals != decimals || symbol != "" && m.asset.Symbol != symbol {
 			continue
 		}
 		s.addHit(Hit{Kind: "amount", ID: m.hash.String(), Payment: paymentID(placeOf(m.position, m.ms), m.n),
 			Label: describe.WithSymbol(describe.Decimal(a, decimals), m.asset.Symbol), Score: scoreAmount - float64(i)/1e6,
-			Note: fmt.Sprintf("%s, %s", describe.Spaced(ledger.EventType(m.kind).Name()), describe.UTC(uint64(m.ms/1000)))})
+			Note: fmt.Sprintf("%s, %s", describe.Spaced(ShownType(kind).Name()), describe.UTC(uint64(m.ms/1000)))})
 	}
 }

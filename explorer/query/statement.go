@@ -58,6 +58,9 @@ type StatementLine struct {
 	Available     ledger.Amount   `json:"available"` // the balance after the movement
 	Held          ledger.Amount   `json:"held"`
 	Partial       bool            `json:"partial,omitempty" doc:"True if 'memo' is omitted because the API key can see only a part of the transaction"`
+
+	Conversion *Conversion `json:"conversion,omitempty" doc:"Only in a payment between two deposit assets, one of which is the statement's"`
+	Settled    *Settled    `json:"settled,omitempty" doc:"Only if the type is reservesMoved: the payment that the two banks settled"`
 }
 
 // StatementLine.ShownReference returns the line's own reference, or else its hold's.
@@ -87,11 +90,22 @@ func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Sta
 		s.Items = shown.Items
 		s.Next = shown.Next
 		q.hideMemos(s.Items)
+		q.nameConversions(s.Items)
 		if f.SumUpTo > 0 {
 			s.Totals = q.statementTotals(f, l.span, s.Opening.Total, s.Closing.Total)
 		}
 		return s
 	})
+}
+
+func (q *reading) nameConversions(lines []StatementLine) {
+	var refs []*AssetRef
+	for _, l := range lines {
+		if c := l.Conversion; c != nil {
+			refs = append(refs, &c.Paid, &c.Received)
+		}
+	}
+	q.nameRefs(refs)
 }
 
 // StatementLines yields the lines of `first` and of all later pages, and stops after an error. `first` must be an
@@ -181,6 +195,7 @@ func scanLine(scan store.Scanner) (line StatementLine, err error) {
 	line.EntryID = m.ID + "-" + line.Side
 	line.HoldReference = m.HoldReference
 	line.Spender, line.DirectDebit = m.Spender, m.DirectDebit()
+	line.Conversion, line.Settled = m.Conversion, m.Settled
 	if line.Credit() {
 		line.Counterparty = m.From
 	}

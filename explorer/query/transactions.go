@@ -40,7 +40,7 @@ type Transaction struct {
 	Memo      string         `json:"memo"`
 	SizeBytes uint64         `json:"sizeBytes"`
 	Events    uint64         `json:"events"`    // number of events
-	Movements uint64         `json:"movements"` // number of events that move an asset
+	Movements uint64         `json:"movements"` // number of events that move an asset; a conversion counts once
 	// First is the transaction's first movement. Transaction lists show it as a summary.
 	First   *Movement `json:"first"`
 	Partial bool      `json:"partial,omitempty" doc:"True if the API key can see only a part of the transaction. The events, their counts and 'first' then cover only the key's accounts, and the size, raw bytes, body, body hash, signers and validUntil are empty or 0. The memo is empty unless the key sees every leg of a payment under an allowance"`
@@ -65,10 +65,9 @@ type TransactionDetail struct {
 var transactionColumns = "t.position, b.time_ms, t.hash, t.sender, t.nonce, t.kind, t.envelope, t.code, t.size_bytes, t.events, t.movements, t.memo, " +
 	spenderColumn + ", " + firstColumns
 
-const (
-	firstColumns     = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference, coalesce(m.hold_reference, '')"
-	transactionJoins = "JOIN blocks b ON b.height = (t.position >> 20) LEFT JOIN movements m ON m.position = t.position AND m.n = t.first_movement"
-)
+var firstColumns = "m.n, m.type, m.asset, m.payer, m.payee, m.amount, m.hold, m.reference, coalesce(m.hold_reference, ''), " + conversionColumn
+
+const transactionJoins = "JOIN blocks b ON b.height = (t.position >> 20) LEFT JOIN movements m ON m.position = t.position AND m.n = t.first_movement"
 
 // movementRow is a scanned movement. Its fields are nil if an outer join found none.
 type movementRow struct {
@@ -79,6 +78,7 @@ type movementRow struct {
 	amount             []byte
 	reference          *string
 	holdReference      string
+	conversion         conversionEvent
 }
 
 func (m *movementRow) into() []any {
@@ -92,10 +92,11 @@ func (m *movementRow) into() []any {
 		store.OrNil(&m.hold),
 		&m.reference,
 		&m.holdReference,
+		&m.conversion,
 	}
 }
 
-// movement converts the row, or returns nil if it is empty. nameAssets adds the asset's symbol.
+// movement converts the row, or returns nil if it is empty. reading.present completes the assets.
 func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 	if m.n == nil || m.kind == nil || m.asset == nil || m.reference == nil {
 		return nil
@@ -104,12 +105,12 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 	if !ok {
 		return nil
 	}
-	return &Movement{
+	out := &Movement{
 		ID:            paymentID(place, uint32(*m.n)),
 		Place:         place,
 		Order:         uint32(*m.n),
 		Hash:          hash,
-		Type:          ledger.EventType(*m.kind).Name(),
+		Type:          ShownType(ledger.EventType(*m.kind)).Name(),
 		AssetRef:      AssetRef{Asset: *m.asset},
 		From:          m.payer,
 		To:            m.payee,
@@ -119,6 +120,10 @@ func (m *movementRow) movement(place Place, hash *crypto.Hash) *Movement {
 		HoldReference: m.holdReference,
 		Spender:       m.spender,
 	}
+	if !out.addConversion(ledger.EventType(*m.kind), m.conversion) {
+		return nil
+	}
+	return out
 }
 
 func scanTransaction(scan store.Scanner) (t Transaction, err error) {
@@ -168,7 +173,7 @@ func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) 
 		}
 		q.restrictTransactions(out.Items)
 		q.addRequested(out.Items)
-		nameAssets(q, out.Items, (*Transaction).asset)
+		q.presentTransactions(out.Items)
 		if f.Account != nil {
 			q.addFirstOfAccount(out.Items, *f.Account)
 		}
@@ -176,15 +181,17 @@ func (r *Reader) Transactions(ctx context.Context, f TransactionFilter, p Page) 
 	})
 }
 
-// asset returns the asset of the first movement or requested payment, or nil if there is neither.
-func (t *Transaction) asset() *AssetRef {
-	if t.Requested != nil {
-		return &t.Requested.AssetRef
+// presentTransactions completes the assets of the first movements and the requested payments.
+func (q *reading) presentTransactions(list []Transaction) {
+	var firsts []*Movement
+	var requested []*AssetRef
+	for _, t := range list {
+		if firsts = append(firsts, t.First); t.Requested != nil {
+			requested = append(requested, &t.Requested.AssetRef)
+		}
 	}
-	if t.First == nil {
-		return nil
-	}
-	return &t.First.AssetRef
+	q.present(q.keysViewpoint(), firsts...)
+	q.nameRefs(requested)
 }
 
 // transactionList chooses the index for a filter. If accounts is not nil, their positions replace the index.
@@ -263,7 +270,7 @@ func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*Transactio
 			"SELECT t.body_hash, b.hash, t.valid_until, t.signers, t.raw, "+transactionColumns+" FROM transactions t "+
 				transactionJoins+" WHERE t.position = ?",
 			int64(position))
-		nameAssets(q, []Transaction{d.Transaction}, (*Transaction).asset)
+		q.present(q.keysViewpoint(), d.First)
 		if net := q.network(); q.err == nil {
 			d.Body = decodeBody(net, d.Sender, d.Raw)
 		}

@@ -25,11 +25,24 @@ type assetData struct {
 	Movements   []query.Movement
 	Pager       pager
 	Events      *query.List[query.Event]
+
+	Reconciliation *query.AssetReconciliation // nil unless the asset is a deposit asset
+	Period         zonedPeriod                // of Reconciliation
 }
 
 // Link reports whether the asset's URI is safe to link to.
 func (d *assetData) Link() bool {
 	return strings.HasPrefix(d.URI, "https://") || strings.HasPrefix(d.URI, "http://")
+}
+
+// Withdrew reports whether the reconciliation's ReserveFunding is negative.
+func (d *assetData) Withdrew() bool {
+	return strings.HasPrefix(d.Reconciliation.Deposit.ReserveFunding, "-")
+}
+
+// Funding returns the reconciliation's ReserveFunding without its sign.
+func (d *assetData) Funding() string {
+	return strings.TrimPrefix(d.Reconciliation.Deposit.ReserveFunding, "-")
 }
 
 // findAsset finds an asset by its address or symbol.
@@ -50,8 +63,8 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r, "cursor")
-	page := p.page()
+	p := parametersOf(r, "period", "from", "to", "timeZone", "cursor")
+	period, page := p.zonedPeriod(), p.page()
 	if p.err != nil {
 		return nil, p.err
 	}
@@ -63,7 +76,12 @@ func (s *site) asset(r *http.Request) (*view, error) {
 	if err := cmp.Or(pointsErr, holdersErr, movementsErr, err); err != nil {
 		return nil, err
 	}
-	d := &assetData{a, supplyChart(points, a), holders, movements.Items, pagerOf(r, movements.Next, movements.AsOf), events}
+	d := &assetData{a, supplyChart(points, a), holders, movements.Items, pagerOf(r, movements.Next, movements.AsOf), events, nil, period}
+	if a.Deposit != nil {
+		if d.Reconciliation, err = s.q.ReconcileAsset(ctx, a.Asset, period.First, period.end()); err != nil {
+			return nil, err
+		}
+	}
 	return &view{name: "asset", Title: a.Symbol, Nav: "assets", Data: d}, nil
 }
 

@@ -168,14 +168,12 @@ func legsOf(t *query.TransactionDetail, effects []query.Event) (legs []ledger.Le
 		}
 		return describe.Legs(t.Body.Op)
 	}
-	movements := ledger.MovementTypes()
-	for _, effect := range effects {
-		switch e := effect.Event; {
-		case e.Type == ledger.EventTransfer:
-			legs = append(legs, ledger.Leg{From: e.From, To: e.To, Asset: e.Asset, Amount: e.Amount})
-		case slices.Contains(movements, e.Type):
+	for _, e := range query.MovementEvents(effects) {
+		leg, ok := e.Event.Leg()
+		if !ok {
 			return nil
 		}
+		legs = append(legs, leg)
 	}
 	return legs
 }

@@ -84,7 +84,9 @@ func (s *site) latestPayments(ctx context.Context, account *crypto.Address, n in
 	if err != nil {
 		return nil, err
 	}
-	list.Items = slices.DeleteFunc(list.Items, func(m query.Movement) bool { return !isPayment(m) })
+	list.Items = slices.DeleteFunc(list.Items, func(m query.Movement) bool {
+		return !isPayment(m) || account == nil && m.Settled != nil // the payment that it settles is listed
+	})
 	list.Items = list.Items[:min(n, len(list.Items))]
 	return list, nil
 }

@@ -70,5 +70,13 @@ func (z zonedPeriod) fixed(r *http.Request) *http.Request {
 	return r
 }
 
+// end returns the second after the period, or nil if the period is open-ended.
+func (z zonedPeriod) end() *ledger.UnixTime {
+	if z.Last == nil {
+		return nil
+	}
+	return new(*z.Last + 1)
+}
+
 // Presets returns the choices of the period field.
 func (zonedPeriod) Presets() []string { return api.Presets }

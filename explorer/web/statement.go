@@ -25,10 +25,7 @@ type statementView struct {
 const cardSummedLines = 10_000
 
 func (s *site) readStatement(r *http.Request, account, asset crypto.Address, period zonedPeriod, page query.Page, sumUpTo int) (*statementView, error) {
-	f := query.StatementFilter{Account: account, Asset: asset, From: period.First, SumUpTo: sumUpTo}
-	if period.Last != nil {
-		f.To = new(*period.Last + 1)
-	}
+	f := query.StatementFilter{Account: account, Asset: asset, From: period.First, To: period.end(), SumUpTo: sumUpTo}
 	statement, err := s.q.Statement(r.Context(), f, page)
 	return &statementView{Statement: statement, Period: period, filter: f}, err
 }

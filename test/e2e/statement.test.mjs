@@ -110,7 +110,7 @@ test("a month's statement ties to the ledger across a clock change, a hold and a
 
   const [header, ...file] = (await download("Download CSV")).trim().split("\r\n").map((row) => row.split(","));
   const column = (name) => file.map((row) => row[header.indexOf(name)]);
-  assert.deepEqual(header.slice(-3), ["payment id", "asset", "counterparty name"]);
+  assert.deepEqual(header.slice(16, 19), ["payment id", "asset", "counterparty name"]);
   assert.deepEqual([sum(column("in").map(cents)), sum(column("out").map(cents))], [credits, debits]);
   assert.equal(new Set(column("entry id").filter(Boolean)).size, lines.length);
   assert.deepEqual([column("time").at(0), column("time").at(-1)], ["2025-10-01T00:00:00+02:00", "2025-10-31T23:59:59+01:00"]);

@@ -15,6 +15,7 @@ var withoutMarkers = map[string]apikey.Policy{
 	"eth_getTransactionCount":    apikey.Checked,
 
 	"GET /api/v1/assets/{asset}/events":          apikey.Denied,
+	"GET /api/v1/assets/{asset}/reconciliation":  apikey.Denied,
 	"GET /api/v1/assets/{asset}/supply":          apikey.Denied,
 	"GET /api/v1/blocks":                         apikey.Denied,
 	"GET /api/v1/blocks/{block}":                 apikey.Denied,

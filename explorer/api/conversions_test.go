@@ -1,0 +1,74 @@
+package api
+
+import (
+	"encoding/xml"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+)
+
+func TestExportsHaveOneRowForAConversion(t *testing.T) {
+	banks := explorertest.NewBanks(t, 15)
+	tx := banks.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{explorertest.Leg("alice", "bob", banks.A, 12_34, "INV-9")}}, "")
+	height := banks.Apply(tx).Height
+	id, reservesID := fmt.Sprintf("P%d-1-0", height), fmt.Sprintf("P%d-1-1", height)
+	h := harnessOf(t, indextest.Indexed(t, explorertest.SQLite(t), banks.Chain), nil)
+	alice, bob, bankA, bankB := addressOf("alice"), addressOf("bob"), addressOf("bankA"), addressOf("bankB")
+	payment := "type=transfer,reference=INV-9,received asset=EURB,payment id=" + id
+	for path, want := range map[string]string{
+		"/payments.csv?":                                   payment + ",asset=EURA,paid asset=EURA,payer=" + alice + ",payee=" + bob,
+		"/payments.csv?payee=" + bob:                       payment + ",asset=EURB,paid asset=EURA",
+		"/transactions/" + tx.Hash.String() + "/legs.csv":  payment + ",asset=EURA,hold=,payer=" + alice + ",payee=" + bob,
+		"/accounts/" + alice + "/statement.csv?asset=EURA": payment + ",asset=EURA,out=12.34,counterparty=" + bob,
+		"/accounts/" + bob + "/statement.csv?asset=EURB":   payment + ",asset=EURB,in=12.34,counterparty=" + alice,
+		"/accounts/" + bankB + "/statement.csv?asset=EUR": "type=reservesMoved,in=12.34,counterparty=" + bankA + ",payment id=" + reservesID +
+			",settled payment id=" + id + ",settled payer=" + alice + ",settled payee=" + bob,
+	} {
+		rows := exported(t, h, Prefix+path)
+		header := rows[0]
+		if rows = slices.DeleteFunc(rows[1:], func(row []string) bool { return !slices.Contains(row, tx.Hash.String()) }); len(rows) != 1 {
+			t.Fatalf("%s: %v", path, rows)
+		}
+		for cell := range strings.SplitSeq(want, ",") {
+			if column, value, _ := strings.Cut(cell, "="); rows[0][slices.Index(header, column)] != value {
+				t.Errorf("%s: %v lacks %s", path, rows[0], cell)
+			}
+		}
+	}
+	for account, want := range map[string]string{
+		alice + "/statement.xml?asset=EURA": id + "-out DBIT 12.34 INV-9 BOOK To Account " + bob + ": INV-9",
+		bob + "/statement.xml?asset=EURB":   id + "-in CRDT 12.34 INV-9 BOOK From Account " + alice + ": INV-9",
+		bankA + "/statement.xml?asset=EUR": reservesID + "-out DBIT 12.34 NOTPROVIDED BOOK To Account " + bankB + ": reserves for " + id +
+			" from Account " + alice + " to Account " + bob,
+	} {
+		var d camtDocument
+		if err := xml.Unmarshal(h.get(Prefix+"/accounts/"+account+"&currency=EUR&version=02").Body.Bytes(), &d); err != nil {
+			t.Fatal(err)
+		}
+		e := d.Statement.Entries[len(d.Statement.Entries)-1]
+		if got := strings.Join([]string{e.Reference, e.Side, e.Amount.Value, e.Details.EndToEndID, e.Code.SubFamily, e.Information}, " "); got != want {
+			t.Errorf("got %s\nwant %s", got, want)
+		}
+		if p := e.Details.Parties; strings.HasPrefix(want, reservesID) && p.UltimatePayer.Name+p.UltimatePayee.Name != "Account "+alice+"Account "+bob {
+			t.Errorf("the parties are %+v", p)
+		}
+	}
+	for path, target := range map[string]string{
+		"/assets/{asset}/reconciliation": "/assets/EURA/reconciliation", "/assets/{asset}": "/assets/EURA", "/movements": "/movements",
+		"/accounts/{account}": "/accounts/" + bob, "/accounts/{account}/statement": "/accounts/" + bob + "/statement?asset=EURB",
+	} {
+		w := h.get(Prefix + target)
+		if h.check(t, Prefix+path, target, w); w.Code != http.StatusOK {
+			t.Errorf("%s: %d %s", target, w.Code, w.Body)
+		}
+	}
+}
+
+func addressOf(name string) string { return ledgertest.Address(name).String() }
