@@ -24,7 +24,8 @@ import (
 func TestMain(m *testing.M) { network.Main(m) }
 
 // The test runs every command of docs/network/founding.md in one shell, with the real binary. It replaces the guide's
-// ports, which may be in use. For a network of two, it omits the lines that the guide says to omit.
+// ports, which may be in use. For a network of two, it omits the lines that the guide says to omit, and completes
+// docs/network/go-live.md before it stops the nodes.
 func TestFoundingGuideCommandsWork(t *testing.T) {
 	t.Parallel()
 	for _, banks := range []int{4, 2} {
@@ -33,6 +34,9 @@ func TestFoundingGuideCommandsWork(t *testing.T) {
 			blocks := commands(t, "../../docs/network/founding.md")
 			lines := slices.Collect(strings.Lines(blocks[0]))
 			blocks[0] = strings.Join(lines[:len(lines)-(4-banks)], "")
+			if banks == 2 {
+				blocks = slices.Insert(blocks, len(blocks)-1, checklist(t))
+			}
 			checkFounding(t, blocks, banks)
 		})
 	}

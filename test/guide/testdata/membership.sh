@@ -22,7 +22,7 @@ diagnoses() { shows "$2" tally doctor --home "$1" && ! grep -qE 'firewall|forks\
 
 traffic() {
   until [ -e finished ]; do
-    tally transfer --keys payer --to "$PAYEE" --asset EUR --amount 0.01 --yes --timeout 10m --rpc http://127.0.0.1:4201
+    tally transfer --keys payer --to "$PAYEE" --asset EUR --amount 0.01 --yes --timeout 10m --rpc https://127.0.0.1:4201
     echo >> paid
     sleep 0.2
   done
