@@ -11,18 +11,18 @@ import (
 )
 
 // TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged runs "Recovering from a damaged old block" in docs/recover/one-node.md. The
-// section's code blocks become the shell functions of the scenario in testdata/damagedblock.sh.
+// page's first code block and those of the section become the shell functions of the scenario in testdata/damagedblock.sh.
 func TestSoleValidatorKeepsNewerBlocksIfAnOldOneIsDamaged(t *testing.T) {
 	t.Parallel()
-	names := []string{"restore_scratch", "archive_backup", "archive_node", "verify", "move_aside", "restore", "resume"}
+	names := []string{"move_aside", "restore_scratch", "archive_backup", "archive_node", "verify", "restore", "resume"}
 	blocks := commands(t, "../../docs/recover/one-node.md")
 	first := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "/srv/scratch") })
-	if first < 0 || len(blocks)-first != len(names) {
-		t.Fatalf("the page does not end with the procedure's %d code blocks", len(names))
+	if first < 0 || len(blocks)-first != len(names)-1 {
+		t.Fatalf("the page does not end with the procedure's %d code blocks", len(names)-1)
 	}
 	examples := strings.NewReplacer("/srv/", "srv/", "/mnt/", "mnt/", "812", "$((LAST + 1))")
 	var script strings.Builder
-	for i, block := range blocks[first:] {
+	for i, block := range slices.Concat(blocks[:1], blocks[first:]) {
 		fmt.Fprintf(&script, "%s() {\n%s}\n", names[i], examples.Replace(block))
 	}
 	scenario, err := os.ReadFile("testdata/damagedblock.sh")
