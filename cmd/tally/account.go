@@ -55,7 +55,7 @@ func newAccountShow() *cobra.Command {
 		Example: "  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf\n" +
 			"  tally account show 0x7E5F4552091A69125d5DfCb7b8C2659029395Bdf --height 12 --json",
 	}
-	height := c.Flags().Uint64("height", 0, "show the state after block `N`; defaults to the latest block")
+	height := c.Flags().Uint64("height", 0, "show the state after block `N`, without the keys, the number of holds and whether the account can act; defaults to the latest block")
 	var page wire.Page
 	c.Flags().IntVar(&page.Limit, "limit", 100, "show at most `N` balances, up to 1000; --json shows all unless --limit or --cursor is given")
 	c.Flags().StringVar(&page.Cursor, "cursor", "", "continue from the `CURSOR` that the previous page returned")

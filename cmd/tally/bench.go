@@ -46,7 +46,14 @@ func newBench() *cobra.Command {
 			"With --rate, transactions are scheduled at even intervals, regardless of how the network responds. " +
 			"With --inflight, a fixed number is kept in flight. " +
 			"Latency is measured from a transaction's scheduled time to its receipt. " +
-			"With --json, the only output is one line at the end.\n\n" +
+			"The duration excludes funding and signing. Each account sends to one node. The run prints its --seed, so that you can repeat it.\n\n" +
+			"With --inflight, the command signs in advance for a node that is as fast as its own host, up to 2,000,000 transactions or 800 MiB.\n\n" +
+			"With --json, the only output is one line at the end. Its fields include submitted, committed, refused and transfersPerSecond. " +
+			"latencyMs has p50, p90, p99 and max, and excludes transactions that were committed after --grace. " +
+			"lost counts transactions whose result is still unknown after retries on every node and a lookup by hash. " +
+			"notTaken counts transactions that no node accepted because the rate was too high. " +
+			"signedLate counts transactions that were signed during the run, which costs the generator CPU time. " +
+			"The last two fields are omitted if they are zero.\n\n" +
 			"The exit code is 9 if transactions were lost or not accepted, or if --verify found a difference.",
 		Example: "  tally bench --rate 200 --duration 30s\n" +
 			"  tally bench --rpc http://127.0.0.1:8545,http://127.0.0.1:8546 --inflight 500 --verify\n" +

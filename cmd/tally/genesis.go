@@ -45,7 +45,7 @@ func newGenesisCreate() *cobra.Command {
 			"By default, the network starts with the latest protocol version, and its chain ID is derived from the network ID and the cards. " +
 			"Founders with different releases should pass the same --chain-id, and the same --protocol as a number that every release supports.\n\n" +
 			"--settlement defines the settlement asset, which is the asset that a wallet's Send button transfers. " +
-			"Its ISSUER is a member's name or admin address.\n\n" +
+			"Its ISSUER is a member's name or admin address, and is optional if only one member has the issuer role.\n\n" +
 			"--settlement-flags gives that issuer powers, which can never be added or removed later. " +
 			"Without clawback, nobody can recover the funds of a lost or stolen key. With it, the issuer can take any balance. " +
 			"See docs/network/founding.md#choosing-the-issuers-powers.\n\n" +

@@ -58,7 +58,7 @@ func newTxFind() *cobra.Command {
 	})
 }
 
-const pageHelp = `With --json, the output is {"items", "next"}.`
+const pageHelp = `With --json, the output is {"items", "next"}, and the items include complete receipts.`
 
 // addPageFlags adds the flags that select a page of a list.
 func addPageFlags(c *cobra.Command) *wire.Page {

@@ -32,6 +32,7 @@ import (
 func newMemberList() *cobra.Command {
 	return listCommand(&cobra.Command{
 		Use: "list", Short: "List all members, including removed ones", Example: "  tally member list --json",
+		Long: "List all members, including removed ones. The list marks unconfirmed members, and pending recoveries of admin accounts.",
 	}, (*client.Client).AllMembers, memberLine, "no members: the validators of this network are fixed\n")
 }
 

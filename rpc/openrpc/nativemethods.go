@@ -25,7 +25,7 @@ var nativeDocs = map[string]methodDoc{
 		summary: "Get the node's status and latest height.",
 		description: "All other methods can return data up to this height. " +
 			"If the node has a problem, reason describes it to a person, and causes lists its parts with stable names " +
-			"(docs/reference/health-checks.md#causes). " +
+			"(docs/operate/monitoring.md#causes). " +
 			"earliestHeight and earliestBlockTime identify the oldest block that the node retains with its receipts; " +
 			"both are omitted if the node has no blocks yet. predecessor is present only on a successor network, " +
 			"and identifies the network and block whose state it continues.",
