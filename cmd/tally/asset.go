@@ -66,7 +66,6 @@ func newAssetCreate() *cobra.Command {
 	flags := c.Flags().StringSlice("flags", nil, "comma-separated `LIST` of issuer controls: freezable, clawback, restricted")
 	reserveAsset := c.Flags().String("deposit-of", "", "create a deposit asset that settles in this reserve `ASSET`")
 	required(c, "symbol", "name")
-	c.MarkFlagsOneRequired("decimals", "deposit-of")
 	for _, fixed := range []string{"decimals", "cap", "flags"} {
 		c.MarkFlagsMutuallyExclusive("deposit-of", fixed)
 	}
@@ -74,6 +73,8 @@ func newAssetCreate() *cobra.Command {
 		op := &ledger.CreateAsset{Symbol: *symbol, Name: *name, Decimals: *decimals}
 		var err error
 		switch {
+		case *reserveAsset == "" && !c.Flags().Changed("decimals"):
+			err = errors.New("--decimals is required, unless --deposit-of is given")
 		case !ledger.ValidSymbol(op.Symbol):
 			err = fmt.Errorf("--symbol %q: must be 1 to %d characters from A-Z and 0-9", op.Symbol, ledger.MaxSymbolBytes)
 		case op.Decimals > ledger.MaxDecimals:

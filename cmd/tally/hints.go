@@ -164,7 +164,7 @@ func commandHint(e *client.Error) string {
 var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindPauseAsset: {ledger.CodeAssetPaused.String(): "there is nothing to do"},
 	ledger.KindRedeem: {
-		ledger.CodeNotIssuer.String(): "the issuer, or a spender of its allowance to redeem, must send the redemption (--from), " +
+		ledger.CodeNotIssuer.String(): "the issuer must send the redemption (--from), unless the sender has its allowance to redeem, " +
 			"and the holder must also sign it (--holder and --also-sign)",
 	},
 	ledger.KindApproveHolder:  delegateHints("approve"),

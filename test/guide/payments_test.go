@@ -34,7 +34,7 @@ func TestBulkPaymentsGuideCommandsWork(t *testing.T) {
 func TestAllowancesGuideCommandsWork(t *testing.T) {
 	script := "set -eu\n" + strings.Join(commands(t, "../../docs/payments/allowances.md"), "")
 	out := run(t, otherBase(t, script, "8545"))
-	for _, want := range []string{"paid 42.5 USD", "INV-2,paid", "applied  admitFor", "applied  issueFor", "applied  revokeAllAllowances"} {
+	for _, want := range []string{"paid 42.5 USD", "INV-2,paid", "applied  admitFor", "applied  issueFor", "to redeem USD", "applied  revokeAllAllowances"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing from:\n%s", want, out)
 		}
