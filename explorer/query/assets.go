@@ -8,6 +8,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/visible"
 )
 
 // AssetFilter selects assets.
@@ -23,7 +24,7 @@ type Asset struct {
 	Name         string         `json:"name"`
 	Issuer       crypto.Address `json:"issuer"`
 	Cap          ledger.Amount  `json:"cap"` // "0" means no cap, other than the maximum of 2^128 - 1
-	Supply       ledger.Amount  `json:"supply"`
+	Supply       *ledger.Amount `json:"supply,omitempty" doc:"Omitted for a deposit asset if the API key is bound to accounts other than its issuer"`
 	Flags        []string       `json:"flags"` // any of freezable, clawback, restricted and deposit
 	Status       string         `json:"status"`
 	URI          string         `json:"uri"`
@@ -65,7 +66,9 @@ func (q *reading) scanAsset(scan store.Scanner) (a Asset, err error) {
 	a.Name = r.Name
 	a.Issuer = r.Issuer
 	a.Cap = r.Cap
-	a.Supply = r.Supply
+	if visible.Supply(q.binding(), r.Issuer, r.Flags) {
+		a.Supply = new(r.Supply)
+	}
 	a.Status = r.Status.String()
 	a.URI = r.URI
 	a.deposit = r.Deposit

@@ -20,7 +20,7 @@ type Bank struct {
 // Deposit is what a deposit asset has in addition to the fields of every asset.
 type Deposit struct {
 	Bank
-	Position *BankPosition `json:"position" doc:"Null if the API key is bound to accounts"`
+	Position *BankPosition `json:"position" doc:"Null if the API key is bound to accounts other than the issuer"`
 }
 
 // BankPosition is what a bank has to settle with.
@@ -51,13 +51,13 @@ func (q *reading) bank(d *store.DepositRecord) Bank {
 }
 
 // addDeposit sets the asset's Deposit if it is a deposit asset. The position would reveal other customers' payments
-// to a bound key.
+// to a key that is not bound to the issuer.
 func (q *reading) addDeposit(a *Asset) {
 	if a.deposit == nil {
 		return
 	}
 	a.Deposit = &Deposit{Bank: q.bank(a.deposit)}
-	if q.binding() == nil {
+	if q.binding().Allows(a.Issuer) {
 		a.Deposit.Position = &BankPosition{q.entryBefore(a.Issuer, a.deposit.ReserveAsset, math.MaxInt64).Total, a.deposit.Committed}
 	}
 }

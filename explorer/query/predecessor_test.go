@@ -24,7 +24,7 @@ func checkState(t *testing.T, r *Reader, chain *explorertest.Chain, h ledger.Hei
 	assets := pages(t, 100, true, func(p Page) (*List[Asset], error) { return r.Assets(t.Context(), AssetFilter{}, p) })
 	for _, a := range assets {
 		want, _ := ledger.DecodeAsset(state[string(ledger.KeyAsset(a.Asset))])
-		if a.Symbol != want.Symbol || a.Supply != want.Supply || a.Issuer != want.Issuer || a.Status != want.Status.String() || a.Cap != want.Cap {
+		if a.Symbol != want.Symbol || *a.Supply != want.Supply || a.Issuer != want.Issuer || a.Status != want.Status.String() || a.Cap != want.Cap {
 			t.Errorf("asset %+v, want %+v", a, want)
 		}
 		checkHolders(t, r, state, &a)

@@ -222,7 +222,7 @@ func TestIndexMatchesTheLatestLedgerState(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if a.Symbol != want.Symbol || a.Name != want.Name || a.Supply != want.Supply || a.Issuer != want.Issuer ||
+			if a.Symbol != want.Symbol || a.Name != want.Name || *a.Supply != want.Supply || a.Issuer != want.Issuer ||
 				a.Status != want.Status.String() || a.Cap != want.Cap {
 				t.Fatalf("asset %+v, want %+v", a, want)
 			}
@@ -277,7 +277,7 @@ func checkHolders(t *testing.T, r *Reader, state ledger.MapState, a *Asset) {
 		}
 		sum, _ = sum.Add(h.Total)
 	}
-	if sum != a.Supply {
+	if sum != *a.Supply {
 		t.Fatalf("the holders of %s have %s, the supply is %s", a.Symbol, sum, a.Supply)
 	}
 }
