@@ -29,6 +29,7 @@ const (
 	supplier       = "supplier"
 	tenant         = "tenant"
 	issuer, member = "issuer", "member"
+	bankA, bankB   = "bank A", "bank B" // the issuers of the deposit assets
 
 	// The customer must not learn even the addresses of these accounts.
 	rival               = "rival" // another customer, with a separate account-bound API key
@@ -42,7 +43,7 @@ const (
 )
 
 var (
-	funded    = []string{customer, savings, employer, supplier, tenant, issuer, rival, stranger, merchant, frozen}
+	funded    = []string{customer, savings, employer, supplier, tenant, issuer, rival, stranger, merchant, frozen, bankA, bankB}
 	strangers = []string{stranger, rival, merchant, frozen, newcomer, latecomer, signer}
 	memberKey = must(mnemonic.Derive(layout.Mnemonic, "", layout.FirstAdmin))
 )
@@ -61,21 +62,24 @@ func isOwn(a crypto.Address) bool { return a == address(customer) || a == addres
 // chain builds the test's transactions, and records the values in them that must not leak to the customer.
 type chain struct {
 	*validator
-	markers           *markers
-	random            *rand.Rand
-	started           time.Time
-	eur, bond, points crypto.Address
-	nonces            map[string]ledger.Nonce
-	signers           map[string]string // maps an account that has replaced its key to the name of the new key
-	shared, hidden    []*ledger.Tx      // the transactions that concern the customer, and all others
-	refused           map[crypto.Hash]bool
-	signatures        map[string]*ledger.Tx // caches signed transactions by body hash and signer names
+	markers            *markers
+	random             *rand.Rand
+	started            time.Time
+	eur, bond, points  crypto.Address
+	depositA, depositB crypto.Address
+	nonces             map[string]ledger.Nonce
+	signers            map[string]string // maps an account that has replaced its key to the name of the new key
+	shared, hidden     []*ledger.Tx      // the transactions that concern the customer, and all others
+	refused            map[crypto.Hash]bool
+	signatures         map[string]*ledger.Tx // caches signed transactions by body hash and signer names
 
 	exchange *ledger.Tx // a swap that the customer co-signed; it includes a fee payment between other accounts
 	// checkSizes compares the responses about each pair below, to check that they do not reveal the size of a batch
 	// transfer or of a block.
 	largeBatch, smallBatch *ledger.Tx
 	busyBlock, emptyBlock  ledger.Height
+
+	conversions conversions
 
 	ownPending *ledger.Tx // the customer's transaction in the mempool
 }
@@ -121,6 +125,7 @@ func newChain(t *testing.T) *chain {
 	c.eur = asset(0)
 	c.bond = asset(1)
 	c.points = asset(2)
+	c.depositA, c.depositB = c.Network().AssetAddress(address(bankA), 0), c.Network().AssetAddress(address(bankB), 0)
 	return c
 }
 
@@ -266,6 +271,7 @@ func (c *chain) block(txs ...*ledger.Tx) {
 	c.t.Helper()
 	c.commit(txs...)
 	c.markBalances()
+	c.markPositions()
 	for i, tx := range txs {
 		receipt := must(c.Backend().Receipt(tx.Hash))
 		if receipt == nil || (receipt.Code != 0) != c.refused[tx.Hash] {
@@ -283,12 +289,12 @@ func (c *chain) block(txs ...*ledger.Tx) {
 }
 
 func namesCustomer(e ledger.Event) bool {
-	return slices.ContainsFunc([]crypto.Address{e.From, e.To, e.Account}, isOwn)
+	return slices.ContainsFunc([]crypto.Address{e.From, e.To, e.Account, e.Other}, isOwn)
 }
 
 func (c *chain) markBalances() {
-	for _, name := range append(strangers, employer, supplier, tenant, issuer) {
-		for _, asset := range []crypto.Address{c.eur, c.bond, c.points} {
+	for _, name := range append(strangers, employer, supplier, tenant, issuer, bankA, bankB) {
+		for _, asset := range []crypto.Address{c.eur, c.bond, c.points, c.depositA, c.depositB} {
 			b := c.balance(name, asset)
 			total, _ := b.Available.Add(b.Held)
 			c.markers.addAmount("the balance of "+name, total)

@@ -48,7 +48,7 @@ func (s *survey) checkNoMarkers(t *testing.T, answers []*answer) {
 			text := strings.ToLower(a.String())
 			problems.add(a.call, "reveals %s (%s): %s", found[0].what, found[0].encoding, around(text, strings.Index(text, found[0].text)))
 		}
-		internalError := a.status == http.StatusInternalServerError || strings.Contains(a.body, `"code":-32603,`)
+		internalError := a.status == http.StatusInternalServerError || strings.Contains(a.body, `"name":"internal"`)
 		if internalError || a.status == http.StatusTooManyRequests {
 			problems.add(a.call, "was not answered: %.600s", a)
 		}

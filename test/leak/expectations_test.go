@@ -7,16 +7,11 @@ import "github.com/tallystick/tallystick/rpc/apikey"
 // withoutMarkers lists the expected access policy of endpoints that return only network data, counts or totals. Their
 // responses never contain the test's secret values, so searching for those values cannot detect a wrong policy.
 var withoutMarkers = map[string]apikey.Policy{
-	"GET /api/v1/assets":         apikey.Filtered,
-	"GET /api/v1/assets/{asset}": apikey.Filtered,
-	"GET /api/v1/status":         apikey.Filtered,
-	"GET /assets":                apikey.Filtered,
-	"ledger_getAccountInfo":      apikey.Checked,
-	"eth_getTransactionCount":    apikey.Checked,
+	"GET /api/v1/status":        apikey.Filtered,
+	"ledger_listDepositChoices": apikey.Checked,
+	"ledger_getAccountInfo":     apikey.Checked,
+	"eth_getTransactionCount":   apikey.Checked,
 
-	"GET /api/v1/assets/{asset}/events":          apikey.Denied,
-	"GET /api/v1/assets/{asset}/reconciliation":  apikey.Denied,
-	"GET /api/v1/assets/{asset}/supply":          apikey.Denied,
 	"GET /api/v1/blocks":                         apikey.Denied,
 	"GET /api/v1/blocks/{block}":                 apikey.Denied,
 	"GET /api/v1/differences":                    apikey.Denied,

@@ -137,6 +137,9 @@ func (c *chain) textsFor(pattern string, p *huma.Param, s subject) []string {
 	case "maxAmount", "maxDecimal", "max":
 		return []string{"9999999999999999"}
 	case "asset":
+		if s.thorough {
+			return []string{"EUR", c.points.String(), symbolA}
+		}
 		return []string{"EUR", c.points.String()}
 	case "member", "issuer":
 		return []string{address(member).String(), s.account().String()}

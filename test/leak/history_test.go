@@ -18,6 +18,7 @@ func (c *chain) buildHistory() {
 	c.holdsBlocks()
 	c.controlsBlock()
 	c.allowancesBlock()
+	c.depositsBlocks()
 	c.block(
 		c.secret(transfer(c.secretLeg(rival, stranger, c.eur)), rival),
 		c.hide(c.fromWallet(stranger, c.secretLeg(stranger, merchant, c.bond))),
@@ -182,7 +183,7 @@ func (c *chain) strangersAct() {
 		}
 		txs = append(txs, c.secret(transfer(legs...), name))
 	}
-	c.block(txs...)
+	c.block(append(txs, c.strangersUseBanks()...)...)
 	c.submit(c.secret(transfer(c.secretLeg(merchant, rival, c.eur)), merchant))
 }
 

@@ -11,6 +11,12 @@ import (
 func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	s := newSurvey(t)
 	t.Run("every entry declares a policy", s.checkDeclared)
+	t.Run("a deposit asset's supply is hidden", s.checkSupplyHidden)
+	t.Run("a simulation reveals no reserve, commitment or choice", s.checkSimulatedConversions)
+	t.Run("a simulation of delegated work reveals no holder", s.checkSimulatedDelegation)
+	t.Run("a rejection does not measure a reserve", s.checkLackOfReserves)
+	t.Run("the customer sees its whole conversion", s.checkOwnConversions)
+	t.Run("an issuer's key sees only the movement of its reserve", s.checkBanker)
 	t.Run("a shared transaction does not reveal the other customer's position", s.checkSharedTransaction)
 	s.staff.awaitIndex()
 
@@ -49,6 +55,7 @@ func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	t.Run("a long list of own legs reveals no other leg", func(t *testing.T) { s.checkNoMarkers(t, s.ask(s.calls(s.paidBy(batch)))) })
 	t.Run("a simulation does not recognise a stranger's hold", s.checkHoldAsPayee)
 	t.Run("a simulation does not reveal that a payee's member is suspended", s.checkInactivePayee)
+	t.Run("a simulation does not reveal that a bank is frozen", s.checkFrozenBank)
 
 	t.Run("the customer gets its own data, and nothing that is denied", s.checkServed)
 	t.Run("an unbound key gets the markers", s.checkDetector)

@@ -31,6 +31,7 @@ var (
 	staffKey    = apikey.NewSecret()
 	customerKey = apikey.NewSecret()
 	rivalKey    = apikey.NewSecret()
+	bankerKey   = apikey.NewSecret()
 )
 
 // validator is a network of one node that commits a block only when the test supplies one. Between blocks, the
@@ -104,6 +105,7 @@ func keysFile() string {
 		{Hash: apikey.HashOf(staffKey)},
 		{Hash: apikey.HashOf(customerKey), Binding: apikey.Bind(address(customer), address(savings))},
 		{Hash: apikey.HashOf(rivalKey), Binding: apikey.Bind(address(rival))},
+		{Hash: apikey.HashOf(bankerKey), Binding: apikey.Bind(address(bankA))},
 	} {
 		k.Name, k.Scopes = fmt.Sprint("key", i), apikey.Read|apikey.Submit
 		if k.Binding != nil { // a restriction could hide a leak, by rejecting the request first

@@ -99,7 +99,7 @@ func (c *chain) valuesByName(s subject) map[string][]any {
 		"Address sender":   {s.account()},
 		"Address member":   {s.account(), address(member)},
 		"Address hold":     {s.hold},
-		"Address asset":    {c.eur, c.bond},
+		"Address asset":    c.assetsFor(s),
 		"Height height":    {s.height},
 		"Height from":      {nil, 1},
 		"Hash contentHash": {wire.ContentHash(c.Network(), &s.tx.Body)},
@@ -133,7 +133,7 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 	case "BlockSelector":
 		return []any{s.height, c.blockHash(s.height), "latest"}, true
 	case "AssetSelector":
-		return []any{"EUR", c.bond, s.account()}, true
+		return []any{"EUR", c.bond, c.depositA, s.account()}, true
 	case "Page":
 		return []any{nil, object{"limit": 2}}, true
 	case "Payees":

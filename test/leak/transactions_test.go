@@ -66,7 +66,7 @@ func (c *chain) probes(s subject) []probe {
 		}
 	}
 	list = append(list, probe{sender: savings, op: &ledger.ReleaseHold{Hold: s.hold}})
-	return slices.DeleteFunc(append(list, c.allowanceProbes(s)...), func(p probe) bool { // drops invalid transactions
+	return slices.DeleteFunc(slices.Concat(list, c.allowanceProbes(s), c.depositProbes(s)), func(p probe) bool { // drops invalid transactions
 		return ledger.CheckBody(c.Network(), new(c.body(p))) != ledger.Applied
 	})
 }
@@ -146,46 +146,48 @@ func asJSON(tx *ledger.Tx) any {
 	return signed
 }
 
+// callData returns the input of a call to a token.
+func callData(signature string, words ...any) string {
+	selector := crypto.Keccak256([]byte(signature))
+	text := fmt.Sprintf("0x%x", selector[:4])
+	for _, word := range words {
+		text += fmt.Sprintf("%064x", word)
+	}
+	return text
+}
+
 // ethereumCalls returns the arguments for eth_call and eth_estimateGas.
 func (c *chain) ethereumCalls(s subject) []argument {
-	data := func(signature string, words ...any) string {
-		selector := crypto.Keccak256([]byte(signature))
-		text := fmt.Sprintf("0x%x", selector[:4])
-		for _, word := range words {
-			text += fmt.Sprintf("%064x", word)
-		}
-		return text
-	}
 	account := s.account()
 	own := address(customer)
 	payee := address(supplier)
 	const cent, tooMuch = "0x2386f26fc10000", "0x204fce5e3e250261100000000000000" // in wei
 	list := arguments(
-		object{"to": c.eur, "data": data("balanceOf(address)", account[:])},
-		object{"from": own, "to": c.bond, "input": data("balanceOf(address)", account[:])},
-		object{"from": account, "to": c.bond, "data": data("balanceOf(address)", own[:])},
-		object{"from": account, "to": c.bond, "data": data("totalSupply()")},
-		object{"to": c.eur, "data": data("allowance(address,address)", account[:], own[:])},
+		object{"to": c.eur, "data": callData("balanceOf(address)", account[:])},
+		object{"from": own, "to": c.bond, "input": callData("balanceOf(address)", account[:])},
+		object{"from": account, "to": c.bond, "data": callData("balanceOf(address)", own[:])},
+		object{"from": account, "to": c.bond, "data": callData("totalSupply()")},
+		object{"to": c.eur, "data": callData("allowance(address,address)", account[:], own[:])},
 		object{"from": account, "to": payee},
 		object{"from": account, "to": payee, "value": cent},
 		object{"from": account, "to": own, "value": tooMuch},
-		object{"from": account, "to": c.bond, "data": data("transfer(address,uint256)", own[:], 1)},
-		object{"from": account, "to": c.bond, "data": data("transfer(address,uint256)", own[:], uint64(1<<63))},
-		object{"from": own, "to": c.bond, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
-		object{"to": c.eur, "data": data("allowance(address,address)", own[:], account[:])},
-		object{"to": c.eur, "data": data("allowance(address,address)", account[:], payee[:])},
-		object{"to": c.eur, "data": data("allowance(address,address)", payee[:], account[:])},
-		object{"from": account, "to": c.eur, "data": data("approve(address,uint256)", own[:], 1)},
-		object{"from": payee, "to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
-		object{"from": own, "to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
-		object{"to": c.eur, "data": data("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"from": account, "to": c.bond, "data": callData("transfer(address,uint256)", own[:], 1)},
+		object{"from": account, "to": c.bond, "data": callData("transfer(address,uint256)", own[:], uint64(1<<63))},
+		object{"from": own, "to": c.bond, "data": callData("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"to": c.eur, "data": callData("allowance(address,address)", own[:], account[:])},
+		object{"to": c.eur, "data": callData("allowance(address,address)", account[:], payee[:])},
+		object{"to": c.eur, "data": callData("allowance(address,address)", payee[:], account[:])},
+		object{"from": account, "to": c.eur, "data": callData("approve(address,uint256)", own[:], 1)},
+		object{"from": payee, "to": c.eur, "data": callData("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"from": own, "to": c.eur, "data": callData("transferFrom(address,address,uint256)", account[:], own[:], 1)},
+		object{"to": c.eur, "data": callData("transferFrom(address,address,uint256)", account[:], own[:], 1)},
 	)
 	for _, call := range []object{
 		{"from": own, "to": account, "value": cent},
 		{"from": own, "to": account, "value": tooMuch},
 		{"to": account, "value": cent},
-		{"from": own, "to": c.eur, "data": data("approve(address,uint256)", account[:], 1)},
-		{"from": own, "to": c.bond, "data": data("transfer(address,uint256)", account[:], 1)},
+		{"from": own, "to": c.eur, "data": callData("approve(address,uint256)", account[:], 1)},
+		{"from": own, "to": c.bond, "data": callData("transfer(address,uint256)", account[:], 1)},
 	} {
 		list = append(list, argument{call, knowledge{pays: true}})
 	}
