@@ -166,12 +166,13 @@ export type AssetPage = {
 
 export type AssetSelector = Address | AssetSymbol;
 
-/** The keys that can sign for an account; the signers' weights must reach the threshold. `holds` counts the open holds in which the account is the payer or payee. */
+/** The keys that can sign for an account; the signers' weights must reach the threshold. `holds` counts the open holds in which the account is the payer or payee. `depositAsset` is present if the account issues a deposit asset. */
 export type Authority = {
   account: Address;
   threshold: number;
   keys: Array<Key>;
   holds: number;
+  depositAsset?: Address;
 };
 
 export type Balance = {
@@ -1573,11 +1574,12 @@ export type Simulation = {
   inactivePayees?: Array<InactivePayee>;
 };
 
-/** One part of what depends on a member. `accounts` counts the accounts that it sponsors, except closed accounts and its admin account. `assets` lists the assets, except retired ones, whose issuer it sponsors. `next` is the cursor of the following part, or null on the last part. */
+/** One part of what depends on a member. `accounts` counts the accounts that it sponsors, except closed accounts and its admin account. `assets` lists the assets, except retired ones, whose issuer it sponsors. `depositAssets` lists those that convert only while the member is active. `next` is the cursor of the following part, or null on the last part. */
 export type Sponsored = {
   accounts: number;
   assets: Array<Address>;
   next: string | null;
+  depositAssets?: Array<Address>;
 };
 
 export type StateHeight = Height | "latest";
