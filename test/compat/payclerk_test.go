@@ -119,9 +119,15 @@ func (c *clerk) command(release string, s payStep) *exec.Cmd {
 	if s.file.pain == "" && !s.file.currency && !s.file.onlyUnit {
 		arguments = append(arguments, "--asset", s.file.rows[0].asset)
 	}
-	fmt.Fprintf(&c.transcript, "\n$ cat payments\n%s$ tally-%s %s\n", content, release, strings.Join(arguments, " "))
+	fmt.Fprintf(&c.transcript, "\n$ cat payments\n%s", content)
+	return c.tally(release, append(arguments, "--address-book", "book.csv"))
+}
+
+// tally returns a command that signs with the clerk's key.
+func (c *clerk) tally(release string, arguments []string) *exec.Cmd {
+	fmt.Fprintf(&c.transcript, "$ tally-%s %s\n", release, strings.Join(arguments, " "))
 	cmd := exec.CommandContext(c.t.Context(), c.programs[release],
-		append(arguments, "--address-book", "book.csv", "--keys", "keys", "--timeout", patience.String(), "--valid-for", "1h", "--yes")...)
+		append(arguments, "--keys", "keys", "--timeout", patience.String(), "--valid-for", "1h", "--yes")...)
 	cmd.Env = []string{"HOME=" + c.dir, "TALLY_RPC=" + c.url, "TALLY_PASSPHRASE=" + clerkPassphrase}
 	cmd.Env = append(cmd.Env, "GOGC=off", "GOMAXPROCS=1") // makes these short-lived processes start faster
 	cmd.Dir = c.dir
@@ -157,8 +163,8 @@ func (c *clerk) transfers() (list []string) {
 			continue
 		}
 		for _, e := range item.Receipt.Events {
-			if e.Type == ledger.EventTransfer {
-				list = append(list, fmt.Sprintf(transferFormat, e.Amount, c.symbols[e.Asset], e.To, e.Reference))
+			if leg, ok := e.Leg(); ok {
+				list = append(list, fmt.Sprintf(transferFormat, leg.Amount, c.symbols[leg.Asset], leg.To, leg.Reference))
 			}
 		}
 	}

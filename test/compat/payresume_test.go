@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os/exec"
 	"slices"
 	"sync"
 	"testing"
@@ -130,6 +131,13 @@ func (c *clerk) testFinished(release string, before, after paymentFile) {
 // interrupt runs an old release's `tally pay` through a proxy that stops forwarding transactions, and kills the command
 // once it is blocked. It returns the unconfirmed transactions in hexadecimal.
 func (c *clerk) interrupt(release string, f paymentFile, at interruption) []string {
+	return c.withhold(at, func(gateway string) *exec.Cmd {
+		return c.command(release, f.with(append([]string{gateway}, at.flags...)...))
+	})
+}
+
+// withhold is like interrupt, for any command. The argument of command is the --rpc flag of the proxy.
+func (c *clerk) withhold(at interruption, command func(gateway string) *exec.Cmd) []string {
 	var mu sync.Mutex
 	withheld, stalled := map[string]bool{}, make(chan struct{})
 	withhold := func(raw string) bool {
@@ -150,7 +158,7 @@ func (c *clerk) interrupt(release string, f paymentFile, at interruption) []stri
 		<-r.Context().Done()
 		return true
 	})
-	cmd, ended := c.command(release, f.with(append([]string{gateway}, at.flags...)...)), make(chan error)
+	cmd, ended := command(gateway), make(chan error)
 	check(c.t, cmd.Start())
 	go func() { ended <- cmd.Wait() }()
 	select {

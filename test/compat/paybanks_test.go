@@ -1,0 +1,94 @@
+//go:build long
+
+package compat
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/ledgertest"
+	"github.com/tallystick/tallystick/test/compat/released"
+	"github.com/tallystick/tallystick/test/network"
+)
+
+// Release 0.8.0 cannot read the events of a conversion, so its simulation of one fails. Its payments still convert if the
+// payee chooses another bank after they were signed. If the payee then returns to the payer's bank, the simulation passes
+// again, and only the duplicate check keeps 0.8.0 from paying twice.
+func TestPaymentsOfReleaseWithoutDepositsArePaidOnceIfTheyConvert(t *testing.T) {
+	r := released.All[slices.IndexFunc(released.All, func(r released.Release) bool { return r.Name == "0.8.0" })]
+	programs := map[string]string{thisBuild: network.Build(t), r.Name: releaseBinary(t, r)}
+	t.Parallel()
+	const payee = "Harbour" // the first entry of addressBook
+	n := network.New(t, 1, network.Options{
+		People:  []string{payer, debtor, payee},
+		Genesis: func(g *ledger.Genesis) { g.Protocol = ledger.ProtocolDeposits },
+	})
+	n.StartAll()
+	a, b := n.FoundBank("DEPA"), n.FoundBank("DEPB")
+	a.AddReserve(1000)
+	a.Open(payee, 0)
+	b.Open(payee, 0)
+	node, err := client.Dial(t.Context(), n.RPC(0).URL())
+	check(t, err)
+	defer node.Close()
+	p := &payNetwork{url: n.RPC(0).URL(), node: node, programs: programs, symbols: map[crypto.Address]string{a.Asset: "DEPA"}, unused: make(chan string, 2)}
+	for _, name := range []string{payer, debtor} {
+		a.Open(name, 1000)
+		p.unused <- name
+	}
+	bulk, keyed := p.newClerk(t), p.newClerk(t)
+
+	file := paymentFile{payLayout: payLayout{headers: allCSVHeaders[0], separator: ','}}
+	for i := range interruptedRows {
+		file.rows = append(file.rows, payRow{payee: addressBook[0], asset: "DEPA", cents: 1, number: i + 1})
+	}
+	order := payRow{payee: addressBook[0], asset: "DEPA", cents: 2, number: 100}
+	inFlight := bulk.interrupt(r.Name, file, interruption{inFlight: 8})
+	transfer := keyed.withhold(interruption{inFlight: 1}, func(gateway string) *exec.Cmd { return keyed.transfer(r.Name, order, gateway) })
+	b.Choose(payee)
+	bulk.deliver(inFlight[:4])
+	keyed.deliver(transfer)
+
+	a.Choose(payee)
+	for _, lost := range [][]string{nil, {"HOME=" + t.TempDir()}} { // with and without the journal and the idempotency store
+		for _, cmd := range []*exec.Cmd{bulk.command(r.Name, file.with(skipFlag)), keyed.transfer(r.Name, order)} {
+			cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, lost...), nil, nil
+			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), `unknown event type "paidOut"`) {
+				t.Errorf("%v: %v, want it to stop at the conversion\n%s", cmd.Args, err, out)
+			}
+		}
+	}
+	if got := slices.Concat(bulk.transfers(), keyed.transfers()); len(got) != 4+1 {
+		t.Fatalf("after the repeats, the payments are %q", got)
+	}
+
+	b.Choose(payee)
+	for _, step := range []payStep{file.with(), file.with(skipFlag)} {
+		bulk.run(thisBuild, step, 0)
+		check(t, keyed.transfer(thisBuild, order).Run())
+		for _, c := range []*clerk{bulk, keyed} {
+			check(t, os.Rename(filepath.Join(c.dir, ".tallystick"), filepath.Join(t.TempDir(), "lost")))
+		}
+	}
+	bulk.deliver(inFlight)
+	bulk.wantPaid(file.rows)
+	keyed.wantPaid([]payRow{order})
+	balance, err := node.Balance(t.Context(), ledgertest.Address(payee), b.Asset, nil)
+	if err != nil || balance.Available != ledger.NewAmount(interruptedRows+2) {
+		t.Errorf("the payee has %+v at its bank: %v", balance, err)
+	}
+}
+
+// transfer returns the `tally transfer` command that pays a row under an idempotency key.
+func (c *clerk) transfer(release string, row payRow, flags ...string) *exec.Cmd {
+	return c.tally(release, append([]string{"transfer", "--to", row.payee[byAddress], "--asset", row.asset, "--amount", decimalAmount(row.cents),
+		"--reference", row.reference(), "--idempotency-key", fmt.Sprint("order-", row.number)}, flags...))
+}
