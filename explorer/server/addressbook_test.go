@@ -88,9 +88,9 @@ func TestExportsIncludeAddressBookNamesOnlyForAllowedClients(t *testing.T) {
 	statement := "/accounts/" + alice + "/statement"
 	for path, names := range map[string]struct{ own, other string }{
 		statement + "?asset=EUR":                 {"Account holder: <strong><bdi>Zebra", "=Yak"},
-		"/api/v1" + statement + ".csv?asset=EUR": {",EUR,Zebra\r\n", ",EUR,'=Yak\r\n"},
+		"/api/v1" + statement + ".csv?asset=EUR": {",EUR,Zebra,", ",EUR,'=Yak,"},
 		"/api/v1" + statement + ".xml?asset=EUR": {"<Nm>Zebra</Nm>", "<Nm>=Yak</Nm>"},
-		"/api/v1/payments.csv?asset=EUR":         {",Zebra,", ",'=Yak\r\n"},
+		"/api/v1/payments.csv?asset=EUR":         {",Zebra,", ",'=Yak,,,,,\r\n"},
 	} {
 		for _, w := range []*httptest.ResponseRecorder{ask(keyless, http.MethodGet, path), p.expect(http.StatusOK, path, bearer("staff")...)} {
 			if file := w.Body.String(); !strings.Contains(file, names.own) || !strings.Contains(file, names.other) {

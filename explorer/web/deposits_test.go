@@ -5,6 +5,7 @@ package web
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,6 +52,24 @@ func TestPagesShowDepositsAndConversions(t *testing.T) {
 			if name == "bob" && (strings.Contains(page, "980.66") || strings.Contains(page, "Committed to")) {
 				t.Errorf("%s shows the bank's position to a customer", path)
 			}
+		}
+	}
+}
+
+func TestPagesOfTheLargestBatchOfConversionsFitTheSizeLimit(t *testing.T) {
+	banks := explorertest.NewBanks(t, 17)
+	legs := slices.Repeat([]ledger.Leg{explorertest.Leg("alice", "bob", banks.A, 1, strings.Repeat("<", ledger.MaxReferenceBytes))}, 4096)
+	batch := banks.Sign("alice", &ledger.Transfer{Legs: legs}, strings.Repeat("<", ledger.MaxMemoBytes))
+	banks.Apply(batch)
+	pages := pagesAndAPI(indextest.Indexed(t, explorertest.SQLite(t), banks.Chain))
+	for path, text := range map[string]string{
+		"/transactions/" + batch.Hash.String():                     "in 4,096 payments",
+		"/payments?asset=EURB":                                     "4,096 payments",
+		"/accounts/" + addressOf("bob") + "/statement?asset=EURB":  "Total in (4,096)",
+		"/accounts/" + addressOf("bankA") + "/statement?asset=EUR": "Total out (4,096)",
+	} {
+		if page := expect(t, pages, path, http.StatusOK, text); len(page) > 300_000 {
+			t.Errorf("%s has %d bytes", path, len(page))
 		}
 	}
 }
