@@ -27,7 +27,7 @@ func TestRandomOperationsNeverExceedTheStateGrowthLimit(t *testing.T) {
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
 		g, limit := playGenesis(rt), pick(rt, "limit", 4, 7, 3, 11)
-		g.Protocol = ledger.ProtocolGrowthLimit
+		g.Protocol = pick(rt, "protocol", ledger.ProtocolGrowthLimit, ledger.ProtocolDeposits)
 		p := &play{chain: NewChain(t, g), model: NewModel(g)}
 		p.chain.SetMaxNewRecords(t, uint64(limit))
 		p.model.MaxNewRecords = limit

@@ -49,6 +49,8 @@ type world struct {
 	allowances map[ledger.AllowanceID]modelAllowance
 	usage      map[crypto.Address]modelUsage // by member
 	paidFor    map[[2]crypto.Address]bool    // the balances that have a record or a placeholder under protocol 4
+
+	choices map[[2]crypto.Address]crypto.Address // the chosen deposit asset, by account and reserve asset
 }
 
 type modelAccount struct {
@@ -73,6 +75,7 @@ type modelAsset struct {
 	retired bool
 	uri     string
 	hash    crypto.Hash
+	bank    *modelBank // nil unless it is a deposit asset
 }
 
 // NewModel builds a model from a genesis document, not from the state that the
@@ -86,7 +89,7 @@ func NewModel(g *ledger.Genesis) *Model {
 			accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 			members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
 			holds: map[crypto.Address]*modelHold{}, held: map[[2]crypto.Address]*big.Int{}, allowances: map[ledger.AllowanceID]modelAllowance{},
-			usage: map[crypto.Address]modelUsage{}, paidFor: map[[2]crypto.Address]bool{},
+			usage: map[crypto.Address]modelUsage{}, paidFor: map[[2]crypto.Address]bool{}, choices: map[[2]crypto.Address]crypto.Address{},
 		},
 	}
 	for _, a := range g.Accounts {
@@ -164,6 +167,9 @@ func (m *Model) run(time uint64, r *Request) ledger.Code {
 		}
 		return ledger.CodeUnsupportedCall
 	}
+	if code := beforeProtocol5(r.Body.Op); m.Protocol < 5 && code != ledger.Applied {
+		return code
+	}
 	if code := m.includable(time, r); code != ledger.Applied {
 		return code
 	}
@@ -183,7 +189,7 @@ func (w *world) clone() world {
 	c := world{
 		accounts: map[crypto.Address]*modelAccount{}, assets: map[crypto.Address]*modelAsset{}, balances: map[[2]crypto.Address]*big.Int{},
 		created: w.created, members: map[crypto.Address]*modelMember{}, holders: map[[2]crypto.Address]*modelHolder{},
-		allowances: maps.Clone(w.allowances), usage: maps.Clone(w.usage), paidFor: maps.Clone(w.paidFor),
+		allowances: maps.Clone(w.allowances), usage: maps.Clone(w.usage), paidFor: maps.Clone(w.paidFor), choices: maps.Clone(w.choices),
 	}
 	w.cloneHolds(&c)
 	for k, v := range w.accounts {
@@ -255,7 +261,7 @@ func (m *Model) checkSignatures(time uint64, r *Request, needed []crypto.Address
 	}
 	sender := m.world.accounts[r.Body.Sender]
 	for _, signer := range r.Signers {
-		if sender.keys[signer] != nil {
+		if sender.keys[signer] != nil && r.Body.Op.Kind() != ledger.KindChooseDeposit {
 			continue
 		}
 		if r.Body.ValidUntil == 0 {
@@ -291,7 +297,7 @@ func (a *modelAccount) usable(n uint64) ledger.Code {
 }
 
 // mustAuthorise returns the sender, and every account that pays, captures in a
-// settlement or becomes an issuer.
+// settlement, becomes an issuer or sponsors a new deposit asset.
 func (m *Model) mustAuthorise(b *ledger.Body) []crypto.Address {
 	all := map[crypto.Address]bool{b.Sender: true}
 	switch op := b.Op.(type) {
@@ -315,6 +321,8 @@ func (m *Model) mustAuthorise(b *ledger.Body) []crypto.Address {
 		}
 	case *ledger.ChangeIssuer:
 		all[op.To] = true
+	case *ledger.CreateDeposit:
+		all[op.Member] = true
 	}
 	return slices.Collect(maps.Keys(all))
 }

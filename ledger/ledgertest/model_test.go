@@ -51,7 +51,7 @@ func playGenesis(t *rapid.T) *ledger.Genesis {
 
 // drawProtocol draws the protocol version of a genesis. The default, 0, means protocol 1.
 func drawProtocol(rt *rapid.T) uint64 {
-	return rapid.SampledFrom([]uint64{4, 0, 3, 2, 4}).Draw(rt, "protocol")
+	return rapid.SampledFrom([]uint64{5, 0, 3, 2, 4, 5}).Draw(rt, "protocol")
 }
 
 // The test applies random blocks to the ledger and to the reference model. Both must have the same result codes,

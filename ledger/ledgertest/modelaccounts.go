@@ -150,6 +150,9 @@ func (m *Model) closeAccount(sender, address crypto.Address) ledger.Code {
 			return ledger.CodeAccountHasHolds
 		}
 	}
+	if asset, ok := m.world.depositOf(address); ok && m.world.assets[asset].supply.Sign() > 0 {
+		return ledger.CodeDepositIssuer
+	}
 	account.closed = true
 	return ledger.Applied
 }

@@ -135,7 +135,7 @@ func (m *Model) grantable(id ledger.AllowanceID) ledger.Code {
 		return m.registrar(id.Owner)
 	case asset == nil:
 		return ledger.CodeUnknownAsset
-	case id.Purpose == "issue" && asset.issuer != id.Owner:
+	case id.Purpose != "pay" && asset.issuer != id.Owner:
 		return ledger.CodeNotIssuer
 	case asset.retired:
 		return ledger.CodeAssetRetired
@@ -191,6 +191,9 @@ func (m *Model) transferFrom(spender crypto.Address, op *ledger.TransferFrom) le
 		}
 		if code != ledger.Applied {
 			return code
+		}
+		if m.world.spentCommitment(l.From, l.Asset) {
+			return ledger.CodeBankCannotSettle
 		}
 	}
 	return ledger.Applied

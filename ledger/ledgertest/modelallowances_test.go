@@ -23,6 +23,7 @@ func TestLedgerMatchesModelOnRandomAllowanceOperations(t *testing.T) {
 		ledger.CodeAssetPaused, ledger.CodeAssetRetired, ledger.CodeAccountExists, ledger.CodeCapExceeded, ledger.CodeInsufficientBalance,
 		"upgradeApplied", "allowanceGranted", "allowanceEnded revoked", "allowanceEnded expired", "allowanceEnded exhausted",
 		"allowanceUsed pay", "allowanceUsed issue", "allowanceUsed admit", "approve from a wallet", "transferFrom from a wallet",
+		"allowanceUsed freeze", ledger.CodeInvalidField,
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
 		draw, g := newAllowancePlay(rt, t, drawProtocol(rt))

@@ -186,6 +186,8 @@ func (m *Model) changeIssuer(b *ledger.Body, op *ledger.ChangeIssuer) ledger.Cod
 		return code
 	case a.retired:
 		return ledger.CodeAssetRetired
+	case a.bank != nil:
+		return ledger.CodeDepositIssuer
 	case !m.acts(m.world.accounts[op.To]):
 		return ledger.CodeNewIssuerInactive
 	case !m.mayIssue(op.To):

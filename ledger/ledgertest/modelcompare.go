@@ -9,7 +9,7 @@ import (
 )
 
 // Compare fails the test unless the chain's state matches the model in
-// accounts, nonces, assets, balances, holds, holder controls, allowances and budgets.
+// accounts, nonces, assets, balances, holds, holder controls, allowances, deposits and budgets.
 func (m *Model) Compare(t testing.TB, c *Chain) {
 	t.Helper()
 	entries := c.State.Under("account/")
@@ -30,6 +30,7 @@ func (m *Model) Compare(t testing.TB, c *Chain) {
 	m.compareHolds(t, c)
 	m.compareHolders(t, c)
 	m.compareAllowances(t, c)
+	m.compareDeposits(t, c)
 	m.compareGrowth(t, c)
 }
 

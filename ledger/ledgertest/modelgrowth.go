@@ -21,9 +21,12 @@ type modelUsage struct{ records, freezes int }
 
 // plainRecords counts the records that are not part of a hold or an allowance.
 func (w *world) plainRecords() int {
-	n := len(w.accounts) + len(w.paidFor) + 2*len(w.assets) // each asset has a symbol
+	n := len(w.accounts) + len(w.paidFor) + len(w.choices) + 2*len(w.assets) // each asset has a symbol
 	for _, a := range w.assets {
 		if a.uri != "" || a.hash != (crypto.Hash{}) {
+			n++
+		}
+		if a.bank != nil {
 			n++
 		}
 	}
@@ -33,6 +36,14 @@ func (w *world) plainRecords() int {
 		}
 	}
 	return n
+}
+
+// records counts a hold's records, without the one that names another member's budget.
+func (h *modelHold) records() int {
+	if h.committed {
+		return 3
+	}
+	return 2
 }
 
 // adoptBalances notes the existing balances, which need not be paid for.
@@ -56,9 +67,9 @@ func (w *world) refund(earlier *world) {
 		switch {
 		case w.holds[id] != nil:
 		case h.paidBy != nil:
-			w.credit(*h.paidBy, 3)
+			w.credit(*h.paidBy, h.records()+1)
 		default:
-			w.credit(w.accounts[h.from].member, 2)
+			w.credit(w.accounts[h.from].member, h.records())
 		}
 	}
 	for id := range earlier.allowances {
@@ -80,9 +91,9 @@ func (m *Model) chargeGrowth(earlier *world, b *ledger.Body) ledger.Code {
 		switch {
 		case earlier.holds[id] != nil:
 		case w.accounts[h.from].member == member:
-			added += 2
+			added += h.records()
 		default:
-			added, h.paidBy = added+3, &member
+			added, h.paidBy = added+h.records()+1, &member
 		}
 	}
 	for id := range w.allowances {

@@ -23,6 +23,7 @@ type modelHold struct {
 	expiry                   uint64
 	reference                string
 	paidBy                   *crypto.Address // the member whose budget paid, unless it sponsors the payer
+	committed                bool            // the payment would have converted when the hold was created
 }
 
 func (h *modelHold) captor() crypto.Address {
@@ -83,7 +84,13 @@ func (m *Model) createHold(b *ledger.Body, index int, h *ledger.Hold) ledger.Cod
 	if code := m.spend(h.From, h.Asset, bigOf(h.Amount)); code != ledger.Applied {
 		return code
 	}
-	made := &modelHold{h.From, h.To, h.Arbiter, h.Asset, bigOf(h.Amount), expiry, h.Reference, nil}
+	target := m.world.target(h.Asset, h.To)
+	made := &modelHold{h.From, h.To, h.Arbiter, h.Asset, bigOf(h.Amount), expiry, h.Reference, nil, target != h.Asset}
+	if made.committed {
+		if code := m.maySettle(h.Asset, target, made.left, m.world.commitment(h.Asset)); code != ledger.Applied {
+			return code
+		}
+	}
 	m.world.holds[m.holdID(b.Sender, uint64(b.Nonce), index)] = made
 	held := m.world.heldBy(made)
 	held.Add(held, made.left)
@@ -101,6 +108,9 @@ func (m *Model) move(asset, from, to crypto.Address) ledger.Code {
 	}
 	if !m.acts(m.world.accounts[from]) {
 		return ledger.CodeSourceInactive
+	}
+	if m.world.target(asset, to) != asset {
+		return m.mayConvert(asset, from, to)
 	}
 	return m.receiveAsset(asset, to)
 }
@@ -128,8 +138,10 @@ func (m *Model) captureHold(id, by crypto.Address, amount ledger.Amount) ledger.
 	if h.left.Cmp(bigOf(amount)) < 0 {
 		return ledger.CodeExceedsHold
 	}
+	if code := m.deliver(h.asset, h.to, bigOf(amount), h.committed); code != ledger.Applied {
+		return code
+	}
 	m.world.unhold(h, bigOf(amount))
-	m.world.add(h.to, h.asset, bigOf(amount))
 	h.left = new(big.Int).Sub(h.left, bigOf(amount))
 	if h.left.Sign() == 0 {
 		delete(m.world.holds, id)

@@ -1,6 +1,7 @@
 package ledgertest
 
 import (
+	"maps"
 	"math/big"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -8,6 +9,9 @@ import (
 )
 
 func (m *Model) apply(b *ledger.Body) ledger.Code {
+	if code, delegated := m.actForIssuer(b); delegated {
+		return code
+	}
 	switch op := b.Op.(type) {
 	case *ledger.Transfer:
 		return m.transfer(b, op)
@@ -39,6 +43,10 @@ func (m *Model) apply(b *ledger.Body) ledger.Code {
 		return m.releaseHold(b, op.Hold)
 	case *ledger.Settle:
 		return m.settle(b, op)
+	case *ledger.CreateDeposit:
+		return m.createDeposit(b, op)
+	case *ledger.ChooseDeposit:
+		return m.chooseDeposit(b.Sender, op.Asset)
 	}
 	if code, known := m.regulate(b); known {
 		return code
@@ -54,25 +62,32 @@ func (m *Model) transfer(b *ledger.Body, op *ledger.Transfer) ledger.Code {
 		if l.Amount.IsZero() && l.From == b.Sender && l.To == b.Sender && l.Asset == m.Settlement {
 			continue // a cancellation
 		}
-		asset := m.world.assets[l.Asset]
-		if asset == nil {
-			return ledger.CodeUnknownAsset
+		if l.Amount.IsZero() {
+			return m.transferNothing(l)
 		}
-		if code := asset.stands(); code != ledger.Applied {
-			return code
-		}
-		if !m.acts(m.world.accounts[l.From]) {
-			return ledger.CodeSourceInactive
-		}
-		if code := m.receiveAsset(l.Asset, l.To); code != ledger.Applied {
+		if code := m.move(l.Asset, l.From, l.To); code != ledger.Applied {
 			return code
 		}
 		if code := m.spend(l.From, l.Asset, bigOf(l.Amount)); code != ledger.Applied {
 			return code
 		}
-		m.world.add(l.To, l.Asset, bigOf(l.Amount))
+		if code := m.deliver(l.Asset, l.To, bigOf(l.Amount), false); code != ledger.Applied {
+			return code
+		}
 	}
 	return ledger.Applied
+}
+
+// transferNothing applies an ERC-20 transfer of zero to an existing account. It checks the parties, and adds no record.
+func (m *Model) transferNothing(l ledger.Leg) ledger.Code {
+	paidFor := maps.Clone(m.world.paidFor)
+	code := m.move(l.Asset, l.From, l.To)
+	m.world.paidFor = paidFor
+	if code != ledger.Applied {
+		return code
+	}
+	m.world.add(l.From, l.Asset, zero) // the payer needs no balance
+	return m.spend(l.From, l.Asset, zero)
 }
 
 func (m *Model) receive(to crypto.Address) ledger.Code {

@@ -115,6 +115,9 @@ func (p *allowancePlay) operation(rt *rapid.T, sender string) ledger.Operation {
 		a.Purpose = ledger.PurposePay
 		if sender == "issuer" {
 			a.Purpose = ledger.PurposeIssue
+			if protocol, _ := ledger.ReadProtocol(p.State); protocol >= ledger.ProtocolDeposits && rapid.Bool().Draw(rt, "delegated") {
+				a.Purpose = pick(rt, "work", ledger.PurposeFreeze, ledger.PurposeRedeem, ledger.PurposeUnfreeze, ledger.PurposeApprove)
+			}
 		} else if slices.Contains(members, sender) {
 			a.Purpose = ledger.PurposeAdmit
 		}
@@ -205,6 +208,13 @@ func (p *allowancePlay) use(rt *rapid.T, a ledger.Allowance) ledger.Operation {
 		return &ledger.IssueFor{Owner: a.Owner, Asset: a.Asset, To: l.To, Amount: l.Amount}
 	case ledger.PurposeAdmit:
 		return &ledger.AdmitFor{Owner: a.Owner, Account: l.To}
+	case ledger.PurposeRedeem:
+		return &ledger.Redeem{Asset: a.Asset, From: a.Spender, Amount: l.Amount} // only the spender signs
+	case ledger.PurposeApprove:
+		return pick[ledger.Operation](rt, "approval", &ledger.ApproveHolder{Asset: a.Asset, Account: l.To}, &ledger.RevokeHolder{Asset: a.Asset, Account: l.To})
+	case ledger.PurposeFreeze, ledger.PurposeUnfreeze:
+		return pick[ledger.Operation](rt, "freeze", &ledger.FreezeHolder{Asset: a.Asset, Account: l.To}, &ledger.UnfreezeHolder{Asset: a.Asset, Account: l.To},
+			&ledger.FreezeBalance{Asset: a.Asset, Account: l.To, Amount: l.Amount}, &ledger.FreezeBalance{Asset: a.Asset, Account: l.To})
 	}
 	op := &ledger.TransferFrom{Legs: []ledger.Leg{l}}
 	for range pick(rt, "more legs", 0, 1, 0, 2) {
@@ -235,6 +245,9 @@ func (p *allowancePlay) overreach(rt *rapid.T, a ledger.Allowance) Sent {
 	case "asset":
 		a.Asset = p.Asset(pick(rt, "asset", "GOLD", "SHARE", "COIN"))
 		return Sent{spender, p.use(rt, a)}
+	}
+	if a.Purpose.Delegated() { // the spender of such an allowance always sends the owner's operation
+		return Sent{spender, &ledger.PauseAsset{Asset: a.Asset}}
 	}
 	l := p.leg(rt, a)
 	return Sent{spender, map[ledger.Purpose]ledger.Operation{

@@ -219,10 +219,10 @@ func (p *governPlay) networkAction(rt *rapid.T) ledger.Action {
 	case 7, 8, 9:
 		return p.pausing(rt)
 	case 2:
-		version := rapid.Uint64Range(1, 4).Draw(rt, "version")
+		version := rapid.Uint64Range(1, ledger.Protocol).Draw(rt, "version")
 		return &ledger.ScheduleUpgradeAction{Version: version, Height: uint64(p.Height) + rapid.Uint64Range(1, 6).Draw(rt, "ahead"), Name: "next"}
 	case 3:
-		return &ledger.CancelUpgradeAction{Version: rapid.Uint64Range(1, 4).Draw(rt, "version")}
+		return &ledger.CancelUpgradeAction{Version: rapid.Uint64Range(1, ledger.Protocol).Draw(rt, "version")}
 	}
 	return &ledger.ResolutionAction{Text: "We agree."}
 }

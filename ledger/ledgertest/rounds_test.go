@@ -37,6 +37,7 @@ func games() map[string]func(*testing.T) {
 		"TestLedgerMatchesModelOnRandomAllowanceOperations":              TestLedgerMatchesModelOnRandomAllowanceOperations,
 		"TestLedgerMatchesModelOnRegulatedAssets":                        TestLedgerMatchesModelOnRegulatedAssets,
 		"TestLedgerMatchesModelOnRandomHoldOperations":                   TestLedgerMatchesModelOnRandomHoldOperations,
+		"TestLedgerMatchesModelOnRandomDepositOperations":                TestLedgerMatchesModelOnRandomDepositOperations,
 		"TestKeyRecoveryCompletesOnlyAfterSevenDaysWithoutObjection":     TestKeyRecoveryCompletesOnlyAfterSevenDaysWithoutObjection,
 		"TestUnsignedSimulationGivesTheSameResultAsTheSignedTransaction": TestUnsignedSimulationGivesTheSameResultAsTheSignedTransaction,
 		"TestSpenderCannotExceedItsAllowance":                            TestSpenderCannotExceedItsAllowance,

@@ -102,7 +102,7 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 	c := succeed(t, old, g)
 	for _, prefix := range []string{
 		"account/", "balance/", "asset/", "symbol/", "metadata/", "holder/",
-		"allowance/", "allowances/", "params", "protocol", "maxNewRecords",
+		"allowance/", "allowances/", "deposit/", "choice/", "commitment/", "params", "protocol", "maxNewRecords",
 	} {
 		after := slices.DeleteFunc(c.State.Under(prefix), func(e Entry) bool { return e.Key == string(g.Members[0].Admin[:]) })
 		if !slices.EqualFunc(old.State.Under(prefix), after, func(a, b Entry) bool { return a.Key == b.Key && bytes.Equal(a.Value, b.Value) }) {
@@ -133,7 +133,7 @@ func checkSuccessor(rt *rapid.T, t *testing.T, old *Chain) {
 		t.Fatalf("these records were not dropped: %q", left)
 	}
 	c.ApplyAt(t, c.Time+ledger.MaxAllowanceTime)
-	if left := slices.Concat(c.State.Under("hold/"), c.State.Under("allowance/"), c.State.Under("due/")); len(left) > 0 {
+	if left := slices.Concat(c.State.Under("hold/"), c.State.Under("commitment/"), c.State.Under("allowance/"), c.State.Under("due/")); len(left) > 0 {
 		t.Fatalf("these records did not expire: %q", left)
 	}
 }
