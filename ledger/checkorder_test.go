@@ -67,6 +67,10 @@ var cannotCome = map[string][]string{
 	"approve": {"101", "121", "122", "165", "225"},
 	// admitFor cannot change an existing account's sponsor and uses no asset, so those checks cannot fail.
 	"admitFor": {"128", "223"},
+	// A conversion debits the reserve only after it has checked that the reserve suffices.
+	"captureHold": {"109"},
+	// Without an allowance, the sender is not a delegate.
+	"redeem": {"220"}, "approveHolder": {"220"}, "revokeHolder": {"220"}, "freezeHolder": {"220"}, "unfreezeHolder": {"220"}, "freezeBalance": {"220"},
 }
 
 var checkOrRow = regexp.MustCompile(`\*(\w+)\*|\b\d{3}\b`)

@@ -33,7 +33,7 @@ func TestEveryResultCodeIsCoveredByATest(t *testing.T) {
 			produced[one.want.String()] = true
 		}
 	}
-	for _, code := range slices.Concat(blockLimitCodes, holdCodes, growthCodes) {
+	for _, code := range slices.Concat(blockLimitCodes, holdCodes, growthCodes, depositCodes) {
 		produced[code.String()] = true
 	}
 	// Only nodes return this code; see TestPaymentsToAddressesWithoutAKeyAreRejected in package node.

@@ -181,7 +181,7 @@ func goldenBodies(net *ledger.Network) []goldenBody {
 			Reference: strings.Repeat("r", 35),
 		}), []string{"alice"}},
 	}
-	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net), goldenProtocol3Bodies())
+	return slices.Concat(bodies, goldenHoldBodies(net), goldenGovernance(net), goldenProtocol3Bodies(), goldenProtocol5Bodies())
 }
 
 // goldenKeys returns a key list in which bob has weight 2.

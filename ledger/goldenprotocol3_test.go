@@ -93,7 +93,7 @@ func TestGoldenProtocol3StateAndEventsAreUnchanged(t *testing.T) {
 // occurs, and that ParseEvent restores each event from its attributes.
 func (g *golden) addProtocol3Events(t *testing.T, events []ledger.Event) {
 	t.Helper()
-	for _, kind := range ledger.EventTypes()[ledger.EventAllowanceGranted-1:] {
+	for _, kind := range ledger.EventTypes()[ledger.EventAllowanceGranted-1 : ledger.EventRecoveryEnded] {
 		own := slices.DeleteFunc(slices.Clone(events), func(e ledger.Event) bool { return e.Type != kind })
 		if len(own) == 0 {
 			t.Errorf("there is no example of %s", kind.Name())

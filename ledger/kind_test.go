@@ -47,6 +47,7 @@ var protocolSizes = map[uint64]struct{ operations, actions, parameters int }{
 	2: {29, 15, 8},
 	3: {38, 16, 8},
 	4: {38, 16, 9},
+	5: {40, 16, 9},
 }
 
 func TestNewOperationsAndActionsRequireALaterProtocolVersion(t *testing.T) {

@@ -22,7 +22,8 @@ func TestEventFundMovementsAreConsistentWithEventFields(t *testing.T) {
 		if m.IsZero() {
 			continue
 		}
-		if !has("asset") || has("from") != (m.From != BalanceUnchanged) || has("hold") != m.UsesHold() ||
+		namesHold := m.UsesHold() || spec.kind == EventPaidIn // paidIn names the hold that the preceding holdPaidOut debits
+		if !has("asset") || has("from") != (m.From != BalanceUnchanged) || has("hold") != namesHold ||
 			!m.UsesHold() && has("to") != (m.To != BalanceUnchanged) {
 			t.Errorf("%s has the movement %+v, which uses different fields", spec.name, m)
 		}

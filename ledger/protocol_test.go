@@ -50,8 +50,9 @@ func wantUndecodable(t *testing.T, c *ledgertest.Chain, name string, raw []byte,
 	}
 }
 
-func TestEarlierProtocolsRejectNewOperationsAsMalformed(t *testing.T) {
-	envelopeFaults := map[string]func(list) list{
+// envelopeFaults returns changes that make a signed native transaction invalid, whatever its operation.
+func envelopeFaults() map[string]func(list) list {
+	return map[string]func(list) list{
 		"no other fault":    func(f list) list { return f },
 		"wrong chain ID":    set(fChain, uint64(77)),
 		"unknown sender":    set(fSender, someone),
@@ -60,11 +61,14 @@ func TestEarlierProtocolsRejectNewOperationsAsMalformed(t *testing.T) {
 		"no signature":      set(fSignatures, list{}),
 		"invalid signature": setSignature(make([]byte, 65)),
 	}
+}
+
+func TestEarlierProtocolsRejectNewOperationsAsMalformed(t *testing.T) {
 	for protocol := ledger.FirstProtocol; protocol < ledger.ProtocolAllowances; protocol++ {
 		c, transfer := validAt(t, protocol)
 		for _, one := range allowanceCorruptions() {
 			signed := sign(t, c.Net, one.do(slices.Clone(transfer)), "alice")
-			for fault, add := range envelopeFaults {
+			for fault, add := range envelopeFaults() {
 				name := fmt.Sprintf("protocol %d, %s, %s", protocol, one.name, fault)
 				wantUndecodable(t, c, name, envelope(t, add(slices.Clone(signed))), ledger.CodeMalformed)
 			}
