@@ -52,7 +52,7 @@ var goldenAttribute = regexp.MustCompile(`(\w+)=("(?:[^"\\]|\\.)*")`)
 func TestGoldenEventsMatchOpenRPCSchemas(t *testing.T) {
 	c := theContract(t)
 	var golden []byte
-	for _, file := range []string{"outcomes.txt", "protocol3.txt"} {
+	for _, file := range []string{"outcomes.txt", "protocol3.txt", "protocol5.txt"} {
 		golden = append(golden, must(os.ReadFile(filepath.Join("..", "ledger", "testdata", file)))...)
 	}
 	seen := map[ledger.EventType]bool{}
