@@ -72,7 +72,8 @@ func newAPIKeyNew() *cobra.Command {
 		"from all addresses together; if omitted, calls count towards the limit of the client's IP address")
 	c.Flags().IntVar(&f.burst, "burst", 0, "the `NUMBER` of calls allowed in a burst; defaults to --rate")
 	c.Flags().StringSliceVar(&f.operations, "operations", nil, "comma-separated `OPERATIONS` that the key can submit, "+
-		"such as transfer; customer stands for payments, holds, allowances and setKeys, and all for every operation; a bound key defaults to customer")
+		"such as transfer; customer stands for payments, holds, allowances, setKeys and chooseDeposit, "+
+		"and all for every operation; a bound key defaults to customer")
 	limit := func(value *int, name, usage string, bound int) {
 		c.Flags().IntVar(value, name, 0, fmt.Sprintf("the `NUMBER` of %s; a bound key defaults to %d", usage, bound))
 	}
