@@ -124,7 +124,7 @@ func run(t *testing.T, script string) string {
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(environment(), "HOME="+dir, "PATH="+filepath.Dir(network.Build(t))+":"+os.Getenv("PATH"))
+	cmd.Env = append(environment(), "HOME="+dir, "TMPDIR="+dir, "PATH="+filepath.Dir(network.Build(t))+":"+os.Getenv("PATH"))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second
@@ -161,7 +161,8 @@ func logs(dir string) string {
 	const shown = 2000
 	var b strings.Builder
 	files, _ := filepath.Glob(filepath.Join(dir, "*.log"))
-	for _, file := range files {
+	inHomes, _ := filepath.Glob(filepath.Join(dir, "*", "*.log"))
+	for _, file := range append(files, inHomes...) {
 		data, _ := os.ReadFile(file)
 		fmt.Fprintf(&b, "%s:\n%s\n", filepath.Base(file), data[max(0, len(data)-shown):])
 	}

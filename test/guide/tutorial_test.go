@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -55,6 +56,21 @@ func checkExamples(t *testing.T, examples []example, base int) {
 
 // An example is a block of commands, and the output that its page shows, if any.
 type example struct{ commands, shown string }
+
+// insertAfter appends commands to the first block that contains text.
+func insertAfter(t *testing.T, examples []example, text string, commands ...string) {
+	t.Helper()
+	i := slices.IndexFunc(examples, func(e example) bool { return strings.Contains(e.commands, text) })
+	if i < 0 {
+		t.Fatalf("no block contains %q", text)
+	}
+	examples[i].commands += strings.Join(commands, "\n") + "\n"
+}
+
+// refused returns a shell command that fails unless the ledger refuses the arguments of tally.
+func refused(arguments string) string {
+	return fmt.Sprintf(`code=0; tally %s --yes || code=$?; test $code = 7`, arguments)
+}
 
 func readExamples(t *testing.T, path string) (examples []example) {
 	t.Helper()
