@@ -40,6 +40,7 @@ before(async () => {
   const hold = await first("/holds"), member = await first("/members"), validator = await first("/validators");
   const firm = await first("/accounts?limit=100", (a) => a.memberName && a.member !== a.address);
   const proposal = await first("/proposals", (p) => p.status === "executed");
+  const converted = await first("/payments?limit=100", (p) => p.conversion);
   paths = {
     home: "/", blocks: "/blocks", "blocks-filtered": "/blocks?nonempty=1", block: `/blocks/${tx.height}`, genesis: "/blocks/0", latest: "/blocks/latest",
     transactions: "/transactions", "transactions-refused": "/transactions?result=refused", transaction: `/transactions/${tx.hash}`, receipt: `/transactions/${tx.hash}/proof`,
@@ -47,8 +48,8 @@ before(async () => {
     "many-signers": `/transactions/${await applied("transfer", (t) => t.sender === board)}`, board: `/transactions/${await applied("setKeys")}`,
     propose: `/transactions/${await applied("propose")}`, vote: `/transactions/${await applied("castVote")}`, "hold-made": `/transactions/${await applied("createHold")}`,
     accounts: "/accounts", account: `/accounts/${tx.sender}`, "account-of-board": `/accounts/${board}`, "account-of-member": `/accounts/${firm.address}`, "account-admin": `/accounts/${member.member}`,
-    payments: "/payments", payment: `/payments/${tx.first.id}`,
-    assets: "/assets", asset: "/assets/USD", holders: "/assets/USD/holders",
+    payments: "/payments", payment: `/payments/${tx.first.id}`, "payment-converted": `/payments/${converted.id}`,
+    assets: "/assets", asset: "/assets/USD", holders: "/assets/USD/holders", "deposit-asset": "/assets/USDA",
     statement: `/accounts/${tx.sender}/statement?asset=USD&from=${tx.time}&to=${tx.time}`, // an open period would keep growing
     holds: "/holds", hold: `/holds/${hold.hold}`,
     members: "/members", member: `/members/${member.member}`, validators: "/validators", validator: `/validators/${validator.consensusAddress}`,
