@@ -36,6 +36,14 @@ var hostileKeys = []struct {
 	}},
 }
 
+// attempts lists the refusals that a key's histories must reach, because random operations rarely try them.
+var attempts = map[string][]string{
+	"pay key":    {"transferFrom: bankCannotSettle"},
+	"redeem key": {"redeem: unauthorized"},
+	"freeze key": {"unfreezeHolder: notIssuer", "freezeBalance: notIssuer"},
+	"m1":         {"closeAccount: depositIssuer"},
+}
+
 func issuerPowers(symbol string) []string {
 	powers := []string{"release"}
 	for _, verb := range []string{"debit", "approve", "revoke", "freeze", "unfreeze", "stop", "unback", "starve"} {
@@ -51,10 +59,9 @@ func TestOneHostileKeyCannotExceedItsPowersOrBreakTheDepositInvariants(t *testin
 	for i, key := range hostileKeys {
 		t.Run(key.name, func(t *testing.T) {
 			seen := map[string]int{}
-			wanted := slices.Concat(key.may, []string{
+			missing := slices.Concat(key.may, attempts[key.name], []string{
 				"paidOut", "holdPaidOut", "holdCommitted", "depositChosen", "bankCannotSettle", "expired", "as in protocol 4", "applied by the key",
 			})
-			missing := wanted
 			for history := uint64(0); history < 3 || len(missing) > 0; history++ {
 				if history == maxHostileHistories {
 					t.Fatalf("no history reached %q", missing)
@@ -92,6 +99,9 @@ func playHostile(t *testing.T, seed uint64, hostile string, may []string, seen m
 		seen[s.result.Code.String()]++
 		for _, e := range s.result.Events {
 			seen[e.Type.Name()]++
+		}
+		if attacks {
+			seen[fmt.Sprint(tx.Op.Kind(), ": ", s.result.Code)]++
 		}
 		if !attacks || s.result.Code != ledger.Applied {
 			continue
@@ -136,7 +146,7 @@ func (p *depositPlay) attack(hostile string) Sent {
 	if p.oneIn(4) {
 		return Sent{hostile, p.payment(Address(hostile)).Op}
 	}
-	generate := among(p, p.anything, p.anything, p.control, p.delegated)
+	generate := among(p, p.anything, p.anything, p.control, p.delegated, p.registry)
 	s := generate()
 	for tries := among(p, 0, 12, 12); tries > 0 && s.By != hostile; tries-- {
 		s = generate()

@@ -22,7 +22,8 @@ func TestLedgerMatchesModelOnRandomDepositOperations(t *testing.T) {
 		"upgradeApplied", "depositCreated", "paidOut", "holdPaidOut", "holdCommitted", "a wallet's conversion", "a wallet's transfer of zero",
 		"transfer: bankCannotReceive", "createHold: bankCannotReceive", "captureHold: bankCannotReceive", "transfer: bankCannotSettle",
 		"createHold: bankCannotSettle", "captureHold: bankCannotSettle", "transferFrom: bankCannotSettle", "settle: bankCannotSettle",
-		"createHold: growthLimit", "changeIssuer: depositIssuer", "chooseDeposit: assetRetired",
+		"createHold: growthLimit", "changeIssuer: depositIssuer", "closeAccount: depositIssuer",
+		"chooseDeposit: assetRetired",
 		"allowanceUsed redeem", "allowanceUsed approve", "allowanceUsed freeze", "allowanceUsed unfreeze",
 	}
 	checkUntilSeen(t, seen, wanted, func(rt *rapid.T) {
@@ -67,6 +68,14 @@ func (p *play) upsetBanks(t *testing.T, draw *depositPlay, seen map[any]int) {
 		if a := p.model.world.assets[asset]; a != nil {
 			room, _ := ledger.MaxAmount.Sub(ledger.NewAmount(a.supply.Uint64() + 50))
 			p.depositBlock(t, draw, seen, []Sent{{"bankB", &ledger.Issue{Asset: asset, To: Address("bankB"), Amount: room}}})
+		}
+	case 3:
+		if a, b := p.chain.Asset("DEPA"), p.chain.Asset("DEPB"); !a.IsZero() && !b.IsZero() {
+			p.depositBlock(t, draw, seen, []Sent{
+				among(draw, Sent{"bankB", &ledger.FreezeHolder{Asset: b, Account: Address("carol")}}, Sent{"bankA", &ledger.FreezeHolder{Asset: a, Account: Address("erin")}}),
+				{"carol", &ledger.Transfer{Legs: []ledger.Leg{{From: Address("carol"), To: Address("erin"), Asset: a, Amount: ledger.NewAmount(1)}}}},
+				{"m1", &ledger.CloseAccount{Account: Address("idle")}},
+			})
 		}
 	}
 }

@@ -66,7 +66,7 @@ func newDepositPlay(t *testing.T, seed, protocol uint64) (*depositPlay, *ledger.
 }
 
 // founding returns the operations that create the banks, and give each customer 1,000 units, of which 40 are frozen.
-// Each bank gets a committed hold, and each online key of bankA its allowance. The `pay` key can spend bankA's reserve.
+// Each bank gets a committed hold, and each online key of bankA its allowance.
 func (p *depositPlay) founding() (sent []Sent) {
 	var assets []crypto.Address
 	for _, bank := range depositBanks {
@@ -90,8 +90,18 @@ func (p *depositPlay) founding() (sent []Sent) {
 	sent = append(sent, Sent{"bankC", &ledger.Settle{Holds: []ledger.Hold{
 		{From: Address("bankC"), To: Address("bankB"), Asset: p.Asset("RES"), Amount: ledger.NewAmount(20), Expiry: p.Time + 60},
 	}}})
+	unbacked := p.Net.AssetAddress(Address("idle"), p.nonces["idle"]) // only its supply keeps its issuer from being closed
+	sent = append(sent,
+		Sent{"idle", &ledger.CreateDeposit{Symbol: "IDLE", Name: "Deposit", ReserveAsset: p.Asset("GOLD"), Member: Address("m1")}},
+		Sent{"idle", &ledger.ApproveHolder{Asset: unbacked, Account: Address("erin")}},
+		Sent{"idle", &ledger.Issue{Asset: unbacked, To: Address("erin"), Amount: ledger.NewAmount(5)}})
+	return append(sent, p.grants(assets[0])...)
+}
+
+// grants returns the allowances of bankA's online keys. The `pay` key can spend the reserve.
+func (p *depositPlay) grants(deposit crypto.Address) (sent []Sent) {
 	for _, purpose := range ledger.Purposes() {
-		owner, asset := "bankA", assets[0]
+		owner, asset := "bankA", deposit
 		switch purpose {
 		case ledger.PurposePay:
 			asset = p.Asset("RES")
@@ -287,18 +297,29 @@ func (p *depositPlay) delegated() Sent {
 		reserves.Amount = p.amountOf(reserves.From, reserves.Asset)
 		return Sent{key, &ledger.TransferFrom{Legs: []ledger.Leg{among(p, reserves, reserves, p.leg(Address("alice")))}}}
 	}
-	body := ledger.Body{Sender: Address(key), Op: p.control().Op}
-	for range 6 { // prefer an operation that the purpose covers
-		if use, _, _ := ledger.ReadDelegatedUse(p.State, &body); use.Purpose != purpose {
-			body.Op = p.control().Op
-		}
+	if p.oneIn(4) {
+		return Sent{key, p.control().Op}
 	}
-	return Sent{key, body.Op}
+	return Sent{key, p.work(purpose)}
+}
+
+// work generates an operation on DEPA that the purpose covers, or that differs from one only in its direction.
+func (p *depositPlay) work(purpose ledger.Purpose) ledger.Operation {
+	asset, _ := p.asset("DEPA")
+	holder := among(p, p.account(), Address("alice"), Address("carol"))
+	switch purpose {
+	case ledger.PurposeRedeem:
+		return &ledger.Redeem{Asset: asset, From: holder, Amount: p.amount()}
+	case ledger.PurposeApprove:
+		return among[ledger.Operation](p, &ledger.ApproveHolder{Asset: asset, Account: holder}, &ledger.RevokeHolder{Asset: asset, Account: holder})
+	}
+	return among[ledger.Operation](p, &ledger.FreezeHolder{Asset: asset, Account: holder}, &ledger.UnfreezeHolder{Asset: asset, Account: holder},
+		&ledger.FreezeBalance{Asset: asset, Account: holder, Amount: p.amount()}, &ledger.FreezeBalance{Asset: asset, Account: holder})
 }
 
 // registry generates a registrar's operation, or the creation of a deposit asset.
 func (p *depositPlay) registry() Sent {
-	address := among(p, p.account(), Address(among(p, "bankA", "bankB", "bankC", "recruit", "idle", "arbiter", "m1")))
+	address := among(p, p.account(), Address(among(p, "bankA", "bankB", "bankC", "recruit", "idle", "idle", "arbiter", "m1")))
 	account, _ := p.Account(p.t, address)
 	member := p.names[account.Member]
 	if member == "" || p.oneIn(6) {
