@@ -74,7 +74,7 @@ func (n *node) connect(ctx context.Context) (*rpc.Client, error) {
 }
 
 // maxAnswerBytes is the maximum size of a WebSocket response. A receipt with
-// 4096 legs is about 2 MiB.
+// 4096 legs has up to 8 MiB.
 const maxAnswerBytes = 32 << 20
 
 // attempt calls a method on this node and waits at most limit. A node that times
