@@ -150,7 +150,7 @@ func TestCommittedHoldCanBeCapturedAfterControlsAreLifted(t *testing.T) {
 func TestOpeningEventsNameTheDepositsChoicesAndCommittedHolds(t *testing.T) {
 	s := newBanks(t)
 	s.holdFor("carol", crypto.Address{}, 10)
-	committed := s.holdFor("bob", crypto.Address{}, 10)
+	committed := s.holdFor("bob", addr("dave"), 10)
 	s.join("bankA", s.a, "bob")
 	s.join("bankB", s.b, "carol")
 	byType := map[ledger.EventType][]ledger.Event{}
@@ -160,7 +160,7 @@ func TestOpeningEventsNameTheDepositsChoicesAndCommittedHolds(t *testing.T) {
 		}
 		byType[e.Type] = append(byType[e.Type], e)
 	}
-	want := ledger.Event{Type: ledger.EventHoldCommitted, Other: committed, From: addr("alice"), To: addr("bob"), Asset: s.a}
+	want := ledger.Event{Type: ledger.EventHoldCommitted, Other: committed, From: addr("alice"), To: addr("bob"), Account: addr("dave"), Asset: s.a}
 	if got := byType[ledger.EventHoldCommitted]; !slices.Equal(got, []ledger.Event{want}) {
 		t.Errorf("the commitments are %+v, want %+v", got, want)
 	}

@@ -555,6 +555,7 @@ export type HoldCommittedEvent = {
   hold: Address;
   from: Address;
   to: Address;
+  arbiter: Address;
   asset: Address;
 };
 

@@ -64,7 +64,7 @@ const events = `
   holdPaidOut hold from payee asset amount reference
   reservesMoved from to asset amount payer payee
   paidIn payer to asset amount reference hold
-  holdCommitted hold from to asset
+  holdCommitted hold from to arbiter asset
 `
   .trim()
   .split("\n")
