@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,7 +18,6 @@ import (
 	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
-	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/consequence"
 	"github.com/tallystick/tallystick/wallet/payfile"
 	"github.com/tallystick/tallystick/wallet/payrun"
@@ -43,7 +41,7 @@ type payFlags struct {
 	book                         *bookFlag
 	owner                        *ownerFlag
 
-	totals          totalsFlag
+	totals          payrun.ExpectedTotals
 	require         csvfile.Requirements
 	strict          bool
 	atomic, dryRun  bool
@@ -247,49 +245,15 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	if err := f.book.load(); err != nil {
 		return err
 	}
-	var unanswered, unlisted error
-	symbols := sync.OnceValues(func() (set map[string]bool, complete bool) {
-		page, err := p.node.Assets(ctx, wire.Page{}) // only one page, because any issuer can lengthen the list
-		if unlisted = err; err != nil {
-			return nil, false // the reader then treats every symbol as possible
-		}
-		set = map[string]bool{}
-		for _, asset := range page.Items {
-			set[asset.Symbol] = true
-		}
-		return set, page.Next == nil
-	})
-	p.file, err = payfile.Read(p.name, payfile.Options{
+	o := payfile.Options{
 		Book: f.book.book, Columns: f.columns, Require: f.require, Payer: payer, Spender: spender,
 		DefaultAsset: f.asset, Encoding: f.encoding, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
-		IsSymbol: func(text string) (is, known bool) {
-			set, complete := symbols()
-			return set[text], set[text] || complete
-		},
-		Asset: func(name string) (payfile.Asset, error) {
-			asset, err := p.findAsset(ctx, name)
-			if !errors.Is(err, payfile.ErrUnknownAsset) {
-				unanswered = err
-			}
-			return asset, err
-		},
+	}
+	p.file, err = payrun.ReadFile(ctx, p.node, o, func(o payfile.Options) (*payfile.File, error) {
+		file, err := payfile.Read(p.name, o)
+		return file, payFileFailure(err)
 	})
-	if unlisted != nil && err == nil {
-		p.file.Notes = append(p.file.Notes, fmt.Sprintf("Check that no unknown column names another asset, "+
-			"because the node did not list the assets: %v.", unlisted))
-	}
-	return cmp.Or(unanswered, payFileFailure(err))
-}
-
-// findAsset resolves a symbol or an address. The error wraps payfile.ErrUnknownAsset if the network has no such asset.
-func (p *payCommand) findAsset(ctx context.Context, name string) (payfile.Asset, error) {
-	asset, err := p.node.Asset(ctx, name)
-	if e, is := errors.AsType[*client.Error](err); is && e.Name == client.NameNotFound {
-		return payfile.Asset{}, fmt.Errorf("%w: %s", payfile.ErrUnknownAsset, e.Message)
-	} else if err != nil {
-		return payfile.Asset{}, err
-	}
-	return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
+	return err
 }
 
 // open opens the run, and decides whether to resume an unfinished one.

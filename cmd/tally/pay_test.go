@@ -20,7 +20,6 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
-	"github.com/tallystick/tallystick/wallet/payfile"
 	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
@@ -69,26 +68,6 @@ func TestPayCommandDoesNotResumeAnOldInterruptedRunByDefault(t *testing.T) {
 		if p.run.Close(); refused != c.refused || refused && f.name != "unfinishedRun" || p.run.Resumed != c.resumed {
 			t.Errorf("%+v: resumed %t, %v", c, p.run.Resumed, f)
 		}
-	}
-}
-
-func TestPaymentTotalsMustMatchTheExpectedTotalsForEveryAsset(t *testing.T) {
-	totals := func(amounts [2]uint64) (list []payrun.Total) {
-		for i, amount := range amounts {
-			if amount > 0 {
-				list = append(list, payrun.Total{Asset: payfile.Asset{Address: crypto.Address{byte(i)}}, Amount: ledger.NewAmount(amount)})
-			}
-		}
-		return list
-	}
-	for i := range uint64(81) {
-		actual, expected := [2]uint64{i % 3, i / 3 % 3}, [2]uint64{i / 9 % 3, i / 27}
-		if problems := compareTotals(totals(actual), totals(expected)); (problems == nil) != (actual == expected) {
-			t.Errorf("%v against %v: %v", actual, expected, problems)
-		}
-	}
-	if compareTotals([]payrun.Total{{Overflow: true}}, []payrun.Total{{}}) == nil {
-		t.Error("a total that overflows equals zero")
 	}
 }
 

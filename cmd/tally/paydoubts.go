@@ -44,13 +44,8 @@ func (p *payCommand) unconfirmedRepeats(settled map[int]bool) (problems []csvfil
 	}
 	for _, r := range p.repeated {
 		if rows := p.file.Rows; !settled[rows[r.Row].Line] || !settled[rows[r.Earlier].Line] {
-			problems = append(problems, p.repetitionProblem(r))
+			problems = append(problems, r.Problem(p.file.Rows))
 		}
 	}
 	return problems
-}
-
-func (p *payCommand) repetitionProblem(r payrun.RepeatedRow) csvfile.Problem {
-	return csvfile.Problem{Line: p.file.Rows[r.Row].Line,
-		Cause: p.describeRepetition(r) + ": delete the row, or give it another reference if it is a separate payment that has not been made"}
 }

@@ -67,7 +67,7 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 		line("SUSPECT", "line %d: %s", run.Rows[suspect.Row].Line, suspect.Reason)
 	}
 	for _, r := range p.repeated[:min(len(p.repeated), maxRowsShown)] {
-		line("REPEATED", "line %d: %s", run.Rows[r.Row].Line, p.describeRepetition(r))
+		line("REPEATED", "line %d: %s", run.Rows[r.Row].Line, r.Text(p.file.Rows))
 	}
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
@@ -83,10 +83,6 @@ func (p *payCommand) describeRow(row int) string {
 		text += ", reference " + safetext.Quote(r.Reference)
 	}
 	return text
-}
-
-func (p *payCommand) describeRepetition(r payrun.RepeatedRow) string {
-	return fmt.Sprintf("the row repeats the payee, asset, amount and reference of line %d", p.file.Rows[r.Earlier].Line)
 }
 
 // duplicateRows lists all the conflicts and reused references, because the user must check each. If there are none, it lists
@@ -229,7 +225,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 	}
 	w, suspected := csv.NewWriter(p.c.OutOrStdout()), map[int]string{}
 	for _, r := range p.repeated {
-		suspected[r.Row] = "possible duplicate: " + p.describeRepetition(r)
+		suspected[r.Row] = "possible duplicate: " + r.Text(p.file.Rows)
 	}
 	for _, s := range review.Suspects {
 		suspected[s.Row] = s.Reason

@@ -64,6 +64,9 @@ type Finding struct {
 	label string // replaces "warning" if the finding only informs
 }
 
+// Label returns the word that precedes the text of a finding that only informs, such as "revokes", or "".
+func (f Finding) Label() string { return f.label }
+
 // Findings are the result of an assessment.
 type Findings []Finding
 

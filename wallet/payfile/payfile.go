@@ -131,6 +131,16 @@ func Read(path string, o Options) (*File, error) {
 	return f, nil
 }
 
+// ReadFrom is like Read, for a file of the given size that is already open.
+func ReadFrom(source io.Reader, size int64, o Options) (*File, error) {
+	r, err := newReader(o)
+	if err != nil {
+		return nil, err
+	}
+	r.size = size
+	return r.read(source)
+}
+
 var errTooLarge = fmt.Errorf("the file is larger than the limit of %d MiB for pain.001 or %d MiB for CSV: split it",
 	MaxFileBytes>>20, csvfile.MaxFileBytes>>20)
 

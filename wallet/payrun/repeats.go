@@ -1,15 +1,30 @@
 package payrun
 
 import (
+	"fmt"
 	"hash/maphash"
 	"slices"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/wallet/payfile"
 )
 
 // RepeatedRow is a row that has the payee, asset, amount and reference of an earlier row in the same plan.
 type RepeatedRow struct {
 	Row, Earlier int // indexes in Plan.Rows
+}
+
+// Text describes the repetition. rows are those of the plan.
+func (r RepeatedRow) Text(rows []payfile.Row) string {
+	return fmt.Sprintf("the row repeats the payee, asset, amount and reference of line %d", rows[r.Earlier].Line)
+}
+
+// Problem returns the repetition as a problem of the file.
+func (r RepeatedRow) Problem(rows []payfile.Row) csvfile.Problem {
+	return csvfile.Problem{Line: rows[r.Row].Line,
+		Cause: r.Text(rows) + ": delete the row, or give it another reference if it is a separate payment that has not been made"}
 }
 
 // RepeatedRows returns the repeated rows in order. Invoice texts are ignored, because an export can list a bill once for
