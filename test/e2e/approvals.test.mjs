@@ -46,7 +46,13 @@ async function audit({ page }, name) {
   assert.deepEqual(violations, [], name);
   assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth), `${name} is wider than the screen`);
   assert.equal((await page.locator("header").innerText()).split("\n")[0], `Network ${team.devnet.info.networkId}`, name);
-  if (process.env.TALLY_SCREENSHOTS) await page.screenshot({ path: path.join(process.env.TALLY_SCREENSHOTS, `approvals-${name}.png`), fullPage: true });
+  if (!process.env.TALLY_SCREENSHOTS) return;
+  const original = page.viewportSize();
+  for (const width of [390, 1280]) {
+    await page.setViewportSize({ ...original, width });
+    await page.screenshot({ path: path.join(process.env.TALLY_SCREENSHOTS, `approvals-${name}-${width}.png`), fullPage: true });
+  }
+  await page.setViewportSize(original);
 }
 
 async function createPayment(amount, reference) {
@@ -124,12 +130,14 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
   await sign(first, url);
   await first.open("/");
   await audit(first, "list");
-  await first.press("Show what awaits my key in Test Wallet");
-  await shows(first, "No draft awaits this key");
+  await shows(first, "No draft awaits the key Approver A"); // signing has connected the wallet
   await second.open("/");
   await second.press("Show what awaits my key in Test Wallet");
-  const listed = await second.page.locator("article").innerText();
-  for (const text of [/Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /Weight 1 of 2, 1 missing/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
+  const listed = await second.page.locator("article").first().innerText();
+  for (const text of [/Awaits your signature/, /Created .* by clerk-1/, /Not signed by Approver [BC], Approver/, /Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /Weight 1 of 2, 1 missing/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
+  await second.page.getByLabel("Search").fill("1,234.50");
+  await second.press("Search");
+  await audit(second, "search");
   await second.press(/^Draft \w+$/, "link");
   await audit(second, "draft");
   assert.deepEqual(await second.page.locator(".name + .address:not(:visible)").allTextContents(), [], "a name replaces an address");
@@ -318,8 +326,10 @@ test("a director's vote passes a proposal", async () => {
   await director.press("Vote yes");
   const draft = director.page.url();
   await director.open("/proposals");
-  await director.press("Vote yes");
-  assert.equal(director.page.url(), draft, "the same choice leads to the same draft");
+  assert.equal(await director.page.getByRole("button", { name: /^Vote/ }).count(), 0, "the opposite vote can be drafted");
+  await audit(director, "drafted");
+  await director.press(/^Draft \w+$/, "link");
+  assert.equal(director.page.url(), draft);
   await shows(director, "Adopt the rulebook");
   await audit(director, "vote");
   await director.press(signButton);
@@ -346,4 +356,72 @@ test("a director must accept the harm that a vote would now do", async () => {
   await director.page.getByRole("checkbox").check();
   await director.press(signButton);
   await reaches(director, "applied");
+});
+
+test("a clerk uploads a file, which is approved and paid once", async () => {
+  const before = await balance();
+  const clerk = await team.newUser(team.clerkKey, undefined, phone);
+  const file = `to,amount,reference\n${supplier.name},120.50,UP-1\n${supplier.address},79.75,UP-2\n${supplier.name},3.10,UP-3\n`;
+  const choose = (text) => clerk.page.getByLabel("Payment file").setInputFiles({ name: "bills.csv", mimeType: "text/csv", buffer: Buffer.from(text) });
+  const upload = async (text) => {
+    await choose(text);
+    await clerk.page.getByLabel("Asset").selectOption({ label: "USD" });
+    await clerk.press("Create draft");
+  };
+  await clerk.open("/upload");
+  await audit(clerk, "upload");
+  await choose("x".repeat(5 << 20));
+  assert.match(await clerk.page.getByLabel("Payment file").evaluate((input) => input.validationMessage), /larger than 4 MiB/);
+
+  await clerk.page.getByLabel("Expected total").fill("203.53");
+  await clerk.page.context().clearCookies();
+  await upload(file);
+  await shows(clerk, "This upload was not carried out");
+  await clerk.page.getByLabel("API key").fill(team.clerkKey);
+  await clerk.press("Sign in");
+  assert.equal(await clerk.page.getByLabel("Expected total").inputValue(), "203.53");
+  await upload(file);
+  await shows(clerk, "the rows add up to 203.35 USD");
+  await audit(clerk, "problems");
+  await clerk.page.getByLabel("Expected total").fill("203.35");
+  await upload(file);
+  const url = clerk.page.url();
+  for (const text of ["203.35 USD", "UP-3", "bills.csv"]) await shows(clerk, text);
+  for (const user of [phones[0], phones[0]]) await sign(user, url);
+  await shows(phones[0], "had already signed");
+  await audit(phones[0], "uploaded");
+  await sign(phones[1], url);
+  await reaches(phones[1], "paid");
+
+  await clerk.open("/upload");
+  await upload(file);
+  await shows(clerk, "no other draft was created");
+  await audit(clerk, "same-file");
+  await clerk.press("upload the file as a repeat", "link");
+  await audit(clerk, "repeat-file");
+  await clerk.open("/upload");
+  await upload(`${file}${supplier.name},1.00,UP-4\n`);
+  await shows(clerk, "may repeat another payment");
+  await audit(clerk, "overlap");
+  assert.equal(await balance(), before + 20335n);
+});
+
+test("a clerk replaces a key", async () => {
+  const [clerk] = clerks;
+  await clerk.open("/bank");
+  await audit(clerk, "bank");
+  await clerk.open("/keys");
+  await audit(clerk, "keys");
+  await clerk.page.locator(`input[value="${approvers[2].address}"]`).fill(admin.name);
+  await clerk.press("Create draft");
+  const url = clerk.page.url();
+  await clerk.open("/");
+  await audit(clerk, "all");
+  await sign(phones[0], url);
+  await audit(phones[0], "key-change");
+  await sign(phones[1], url);
+  await reaches(phones[1], "applied");
+  assert.match(await phones[1].page.locator("#keychange").innerText(), /Our membership.*Added.*Approver C.*Removed.*Kept.*Kept/s);
+  const keys = await team.tally("account", "keys", "show", treasury.address);
+  assert.ok(keys.includes(admin.address) && !keys.includes(approvers[2].address), keys);
 });

@@ -103,7 +103,7 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 }
 
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.
-// It refuses an operation that the ledger would not apply now, or that repeats a payment.
+// It refuses an operation that the ledger would not apply now, or that has findings.
 func (s *Service) build(
 	r *http.Request, sender crypto.Address, op ledger.Operation,
 	validFor time.Duration, form string, earlier func(draft) bool,
@@ -119,7 +119,7 @@ func (s *Service) build(
 	d = newDraft(f)
 	d.Form = form
 	if err = s.Node.Check(ctx, f.Body); err == nil {
-		err = decisionIn(r, s.compare(ctx, d).findings).admit(&d, creating)
+		err = decisionIn(r, s.formFindings(ctx, d)).admit(&d, creating)
 	}
 	if err == nil {
 		d, err = s.add(ctx, d, earlier)

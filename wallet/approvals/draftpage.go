@@ -27,12 +27,14 @@ type details struct {
 
 	Obstacle                     string // the error of the latest check or attempt, which decides nothing
 	Statement, Fields, TypedData string
-	Network                      string   // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
-	Effects                      string   // the warnings of package consequence that stop nothing
-	Permanent                    []string // what cannot be undone
-	Conversion                   string   // qualifies the totals if a deposit asset is paid
-	KeptChoices                  string   // the account's choices of a bank, once the draft has changed its keys
+	Network                      string               // the parameter of wallet_addEthereumChain, in JSON; empty if the service has no URL for wallets
+	Effects                      consequence.Findings // the warnings of package consequence that stop nothing
+	Permanent                    []string             // what cannot be undone
+	Conversion                   string               // qualifies the totals if a deposit asset is paid
+	KeptChoices                  string               // the account's choices of a bank, once the draft has changed its keys
 	DomainHash, MessageHash      crypto.Hash
+	Signatures                   []signatureUse  // those that Progress does not list
+	Resigned                     *crypto.Address // the key that has just signed a second time
 	CanSign, CanSend, CanCancel  bool
 	Pending                      bool   // the page waits for the outcome
 	Exposure                     string // whether a withdrawn draft can still be paid
@@ -59,20 +61,24 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 	view.details = more
 	invalid := p.describeForWallet(view)
 	problem := cmp.Or(unknown, err, p.loadError, invalid)
-	view.CanSign = problem == nil && d.active() && !view.Progress.Complete
+	view.CanSign = problem == nil && d.active() && view.Closed == "" && !view.Progress.Complete
 	view.CanSend = problem == nil && view.Held
-	view.Pending = d.active() && !view.CanSign && !view.CanSend
+	view.Pending = d.active() && view.Closed == "" && !view.CanSign && !view.CanSend
 	var effects consequence.Findings
 	if view.CanSign || view.CanSend {
 		var simulated consequence.Transaction
 		simulated, effects = p.assess(d, view.Progress)
 		d.failure = simulated.Rejection()
-		view.Effects = warningsOf(effects).Text()
-	} else if d.Outcome == "" && d.Withdrawn && unknown == nil { // otherwise it may have been paid
+		view.Effects = warningsOf(effects)
+	} else if d.Outcome == "" && d.Withdrawn && unknown == nil && view.Closed == "" { // otherwise it may have been paid
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)
 	}
-	if d.failure != nil && unknown == nil && d.active() {
+	if d.failure != nil && unknown == nil && d.active() && view.Closed == "" {
 		view.Obstacle = asRejection(d.failure).message
+	}
+	view.Signatures = p.signatureUses(view)
+	if signer, err := crypto.ParseAddress(r.Form.Get("signed")); err == nil && d.File.SignedBy(signer) {
+		view.Resigned = &signer
 	}
 	view.review, err = p.review(d)
 	if problem = cmp.Or(problem, err, p.loadError); problem != nil { // the review can read more assets

@@ -1,12 +1,15 @@
 package approvals
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/client/describe"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/wallet/consequence"
 	"github.com/tallystick/tallystick/wallet/txfile"
 )
@@ -62,9 +65,27 @@ func (p *page) examine(d draft, keys *txfile.Progress) ([]finding, error) {
 	if p.Book == nil && p.loadError != nil && !isCancellation(&d.File.Body) { // the payees cannot be checked
 		return nil, p.loadError
 	}
+	if closed, err := p.closedVote(d); err != nil {
+		return nil, err
+	} else if closed != "" {
+		return nil, reject(http.StatusConflict, "this vote can no longer be cast, because %s", closed)
+	}
 	compared := p.compare(p.Request.Context(), d)
 	_, effects := p.assess(d, keys)
 	return p.findings(d, compared, effects), nil
+}
+
+// formFindings returns the findings of a draft that a form is about to create. Like `tally account keys set`, a key change
+// stops at its harms already now.
+func (s *Service) formFindings(ctx context.Context, d draft) []finding {
+	if d.File.Body.Op.Kind() != ledger.KindSetKeys {
+		return s.compare(ctx, d).findings
+	}
+	found := harmFindings(consequence.Simulate(ctx, s.Node, &d.File.Body).Assess(ctx, s.Node))
+	for i := range found {
+		found[i].from = creating
+	}
+	return found
 }
 
 // assess simulates a draft, and returns the command line's findings and warnings for it.

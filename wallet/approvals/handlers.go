@@ -2,17 +2,10 @@ package approvals
 
 import (
 	"cmp"
-	"crypto/rand"
 	"encoding/json"
-	"errors"
 	"net/http"
-	"reflect"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
+	"net/url"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/internal/textfile"
@@ -90,7 +83,8 @@ func (s *Service) action(act func(*http.Request, draft) (draft, error)) handler 
 		}
 		if err == nil {
 			s.record(r, d)
-			http.Redirect(w, r, "/drafts/"+d.ID.String(), http.StatusSeeOther)
+			page := url.URL{Path: "/drafts/" + d.ID.String(), RawQuery: d.notice.Encode()}
+			http.Redirect(w, r, page.String(), http.StatusSeeOther)
 		}
 		return err
 	}
@@ -120,112 +114,11 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	if err = cmp.Or(notHex, invalid, err); err != nil {
 		return d, reject(http.StatusBadRequest, "the signature is malformed: %v", err)
 	}
-	if d.active() && d.File.SignedBy(signer) {
+	if !d.Withdrawn && d.File.SignedBy(signer) {
+		d.notice = url.Values{"signed": {signer.String()}}
 		return d, nil
 	}
 	signed := &txfile.File{Network: d.File.Network, Body: d.File.Body}
 	signed.Add(ledger.SchemeTypedData, signature, signer)
 	return s.merge(r, d, signed, fromPage)
-}
-
-// postVote returns the draft of a member's vote. Directors who make the same choice get the same draft.
-func (s *Service) postVote(r *http.Request, d draft) (draft, error) {
-	member, noMember := crypto.ParseAddress(r.PostForm.Get("member"))
-	proposal, err := strconv.ParseUint(r.PostForm.Get("proposal"), 10, 53)
-	choice, ok := map[string]ledger.Choice{"yes": ledger.ChoiceYes, "no": ledger.ChoiceNo, "veto": ledger.ChoiceVeto}[r.PostForm.Get("choice")]
-	if noMember != nil || err != nil || !ok {
-		return d, reject(http.StatusBadRequest, "the member, the proposal or the choice is invalid")
-	}
-	op := &ledger.CastVote{Proposal: proposal, Choice: choice}
-	return s.build(r, member, op, s.ValidFor, "", func(d draft) bool {
-		return d.active() && d.File.Body.Sender == member && reflect.DeepEqual(d.File.Body.Op, op)
-	})
-}
-
-// formTime is the layout of the time at which a form was opened, which starts its token. It sorts chronologically.
-const formTime = "20060102150405.000000"
-
-// paymentForm shows the form, or creates its draft. After an error it shows the form again, with the clerk's input.
-// The form's token is in its URL, so that going back or reloading returns to the same form.
-func (s *Service) paymentForm(w http.ResponseWriter, r *http.Request) error {
-	token, fresh := r.Form.Get("form"), time.Now().UTC().Format(formTime)+rand.Text()
-	if len(token) != len(fresh) {
-		http.Redirect(w, r, "/new?form="+fresh, http.StatusSeeOther)
-		return nil
-	}
-	p, finishedSince := s.newPage(r, "new", "New payment"), 0
-	for _, d := range s.store.list() {
-		if d.Form == token {
-			p.Draft = &summary{draft: d}
-		} else if d.Finished.UTC().Format(formTime) >= token[:len(formTime)] {
-			finishedSince++
-		}
-	}
-	p.loadAssetChoices()
-	err := p.loadError
-	if p.Draft == nil && finishedSince >= maxFinished { // its draft may have been paid and then deleted
-		return reject(http.StatusConflict, "this form is too old, and may already have been paid; check in the explorer before you start a new payment")
-	} else if err == nil && r.Method == http.MethodPost {
-		if err = s.action(p.postPayment)(w, r); err == nil {
-			return nil
-		}
-	}
-	if refused, ok := errors.AsType[*refusal](err); ok {
-		p.Choices = choicesOf(draft{}, refused.all)
-		err = reject(http.StatusConflict, "the draft was not created, because it may repeat another payment; check the findings at the end of the form")
-	}
-	return p.render(w, err)
-}
-
-const day = 24 * time.Hour
-
-// LongerDays returns the lifetimes that the payment form offers besides the default. Each covers a weekend.
-func (s *Service) LongerDays() (choices []int) {
-	for _, days := range []int{4, 7, 14} {
-		if time.Duration(days)*day > s.ValidFor {
-			choices = append(choices, days)
-		}
-	}
-	return choices
-}
-
-// lifetime returns the lifetime that the payment form's choice selects. No choice selects the default.
-func (s *Service) lifetime(choice string) (_ time.Duration, offered bool) {
-	if choice == "" {
-		return s.ValidFor, true
-	}
-	days, err := strconv.Atoi(choice)
-	return time.Duration(days) * day, err == nil && slices.Contains(s.LongerDays(), days)
-}
-
-// postPayment creates the draft of a payment form. However often the form is submitted, it creates one draft.
-func (p *page) postPayment(r *http.Request, d draft) (draft, error) {
-	from, noPayer := crypto.ParseAddress(r.PostForm.Get("payer"))
-	to, noPayee := crypto.ParseAddress(r.PostForm.Get("payee"))
-	asset := p.findAsset(strings.TrimSpace(r.PostForm.Get("asset")))
-	if p.loadError != nil {
-		return d, p.loadError
-	}
-	if noPayer != nil || noPayee != nil || asset == nil || p.Account(to) == "" {
-		return d, reject(http.StatusBadRequest, "choose a payer, an asset that exists, and a payee from the address book")
-	}
-	amount, err := client.ParseDecimal(strings.TrimSpace(r.PostForm.Get("amount")), asset.Decimals)
-	leg := ledger.Leg{From: from, To: to, Asset: asset.Asset, Amount: amount, Reference: strings.TrimSpace(r.PostForm.Get("reference"))}
-	lifetime, offered := p.lifetime(r.PostForm.Get("days"))
-	switch {
-	case err != nil:
-		return d, reject(http.StatusBadRequest, "%v", err)
-	case !offered:
-		return d, reject(http.StatusBadRequest, "choose how long the draft is valid from the list")
-	case amount.IsZero():
-		return d, reject(http.StatusBadRequest, "the amount must be greater than 0")
-	case len(leg.Reference) > ledger.MaxReferenceBytes:
-		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
-	}
-	op, form := &ledger.Transfer{Legs: []ledger.Leg{leg}}, r.Form.Get("form")
-	d, err = p.build(r, from, op, lifetime, form, func(d draft) bool { return d.Form == form })
-	if err == nil && !reflect.DeepEqual(d.File.Body.Op, op) {
-		err = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
-	}
-	return d, err
 }

@@ -1,9 +1,11 @@
 package approvals
 
 import (
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -18,6 +20,9 @@ var lostForms = map[string]string{
 	"withdraw": "The draft was not withdrawn",
 	"cancel":   "The cancellation was not prepared",
 	"new":      "This submission of the form was not carried out",
+	"upload":   "This upload was not carried out",
+	"keys":     "This submission of the form was not carried out",
+	"bank":     "This submission of the form was not carried out",
 	"votes":    "The vote was not started",
 }
 
@@ -28,8 +33,10 @@ func formPage(r *http.Request) (page url.URL, form string) {
 	switch form = path.Base(r.URL.Path); {
 	case r.Method != http.MethodPost || lostForms[form] == "":
 		return url.URL{Path: "/"}, ""
-	case form == "new":
-		return url.URL{Path: "/new", RawQuery: url.Values{"form": {r.URL.Query().Get("form")}}.Encode()}, form
+	case slices.Contains([]string{"new", "upload", "keys", "bank"}, form):
+		query := r.URL.Query()
+		maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains([]string{"form", "account", "same"}, name) })
+		return url.URL{Path: "/" + form, RawQuery: query.Encode()}, form
 	case form == "votes":
 		return url.URL{Path: "/proposals"}, form
 	case id.UnmarshalText([]byte(path.Base(path.Dir(r.URL.Path)))) == nil:
@@ -40,7 +47,7 @@ func formPage(r *http.Request) (page url.URL, form string) {
 
 // reportLostForms replaces the sign-in page that answers a form. The replacement says that the form was not carried
 // out, and leads back to the form's page, which says so again. The form is not replayed, because the draft may change
-// before the user has signed in.
+// before the user has signed in. forms.js restores its fields.
 func reportLostForms(networkID string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		page, form := formPage(r)

@@ -5,9 +5,11 @@ import (
 	"context"
 	"embed"
 	"errors"
+	"fmt"
 	"html/template"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/tallystick/tallystick/client/addressbook"
@@ -31,6 +33,8 @@ var (
 	templates = template.Must(template.New("").Funcs(template.FuncMap{
 		"file":     explorerPath,
 		"visible":  safetext.Escape,
+		"plain":    plainError,
+		"prose":    prose,
 		"utc":      describe.UTC,
 		"short":    shortID,
 		"duration": clearsign.RoundDuration,
@@ -66,13 +70,15 @@ type page struct {
 	assetsFailed      bool                   // the node has failed, so the page requests no more assets
 	authorities       map[crypto.Address]*wire.Authority
 	holds             map[crypto.Address]*wire.OpenHold
+	proposals         map[uint64]*wire.Proposal
+	members           func() ([]wire.Member, error) // reads them at most once
 
 	Choices   []choice // the findings of the page's form, or those that stopped the request
 	Draft     *summary
-	Drafts    []*summary
-	Signer    *crypto.Address // if not nil, Drafts has only those that await this key
+	List      *listing
+	Keys      *keyForm
+	Problems  []string // of an uploaded file
 	Proposals []wire.Proposal
-	members   []wire.Member // the organisation's
 }
 
 // newPage reads the address book each time, so that a removed payee cannot be chosen.
@@ -87,6 +93,8 @@ func (s *Service) newPage(r *http.Request, name, title string) *page {
 		Clerk:       key.Scopes.Has(apikey.Submit),
 		authorities: map[crypto.Address]*wire.Authority{},
 		holds:       map[crypto.Address]*wire.OpenHold{},
+		proposals:   map[uint64]*wire.Proposal{},
+		members:     sync.OnceValues(func() ([]wire.Member, error) { return s.Node.AllMembers(r.Context()) }),
 	}
 	p.assets = map[string]*wire.Asset{}
 	if r.Method == http.MethodGet {
@@ -145,14 +153,6 @@ func (p *page) ReturnPath() string {
 	return page.String()
 }
 
-// Actions describes a proposal.
-func (p *page) Actions(actions ledger.ActionList) (sentences []describe.Sentence) {
-	for _, action := range actions {
-		sentences = append(sentences, describe.Describer{Names: p}.Action(action))
-	}
-	return sentences
-}
-
 // authority asks the node for an account's keys once for each page.
 func (p *page) authority(ctx context.Context, account crypto.Address) (_ *wire.Authority, err error) {
 	if p.authorities[account] == nil {
@@ -169,6 +169,9 @@ type summary struct {
 	More                    int              // the number of omitted sentences
 	Progress                *txfile.Progress // nil if the draft is finished, or the node has failed
 
+	Closed    string     // why a vote can no longer be cast; empty if it can
+	KeyChange *keyChange // nil unless the draft changes keys
+
 	Held    bool // it has enough signatures, and waits for the Send button
 	Sending bool // someone has just asked to send it
 	details
@@ -177,21 +180,15 @@ type summary struct {
 // summarise describes a draft in at most limit sentences. If the node fails, it returns an incomplete summary and the error.
 func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 	ctx, body := p.Request.Context(), &d.File.Body
-	sentences, more := describe.Describer{Names: p}.Operation(body.Sender, body.Op)
-	shown := min(limit, len(sentences))
-	s = &summary{
-		draft:     d,
-		Status:    statusOf(d),
-		Expiry:    clearsign.ExpiryText(body.ValidUntil, time.Now()),
-		Sentences: sentences[:shown],
-		More:      more + len(sentences) - shown,
-	}
+	s = p.brief(d, limit)
+	s.Expiry = clearsign.ExpiryText(body.ValidUntil, time.Now())
 	if d.Outcome != "" {
+		s.KeyChange = changeOf(body, d.OldKeys)
 		return s, nil
 	}
 	s.Warning = handovers[body.Op.Kind()]
 	if vote, ok := body.Op.(*ledger.CastVote); ok {
-		proposal, err := p.Node.Proposal(ctx, ledger.ProposalID(vote.Proposal))
+		proposal, err := p.proposal(vote.Proposal)
 		if err != nil {
 			return s, err
 		}
@@ -204,11 +201,46 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 	}
 	s.Progress, err = d.File.Progress(ctx, p.authority)
 	s.Sending = p.requested(d)
-	s.Held = err == nil && d.active() && s.Progress.Complete && !s.Sending
+	if err != nil {
+		s.KeyChange = changeOf(body, nil)
+		return s, err
+	}
+	s.KeyChange = changeOf(body, keysOf(s.Progress.Accounts[0]))
+	if !s.Sending { // otherwise the draft itself may just have been cast
+		s.Closed, err = p.closedVote(d)
+	}
+	if s.Closed != "" {
+		s.Status = "voting closed"
+		return s, nil
+	}
+	s.Held = d.active() && s.Progress.Complete && !s.Sending
 	if s.Held && s.Status == statusAwaiting {
 		s.Status = "ready to send"
 	}
 	return s, err
+}
+
+// brief describes a draft in at most limit sentences, without its signatures.
+func (p *page) brief(d draft, limit int) *summary {
+	body := &d.File.Body
+	s, sender := &summary{draft: d, Status: statusOf(d)}, p.Party(body.Sender)
+	switch kind := body.Op.Kind(); {
+	case d.Cancels != nil:
+		s.Sentences = []describe.Sentence{{sender, {Text: " cancels draft " + shortID(*d.Cancels) + ", and pays nothing"}}}
+	case isCancellation(body):
+		s.Sentences = []describe.Sentence{{sender, {Text: fmt.Sprintf(" cancels its other transactions with nonce %d, and pays nothing", body.Nonce)}}}
+	case kind == ledger.KindSetKeys:
+		s.Sentences = []describe.Sentence{{sender, {Text: " changes its keys"}}}
+	default:
+		var names describe.Names = p
+		if kind == ledger.KindCastVote || kind == ledger.KindPropose || kind == ledger.KindWithdrawProposal {
+			names = memberNames{p}
+		}
+		sentences, more := describe.Describer{Names: names}.Operation(body.Sender, body.Op)
+		shown := min(limit, len(sentences))
+		s.Sentences, s.More = sentences[:shown], more+len(sentences)-shown
+	}
+	return s
 }
 
 const statusAwaiting = "awaiting signatures"
@@ -235,68 +267,4 @@ func statusOf(d draft) string {
 		return "sent, outcome unknown"
 	}
 	return statusAwaiting
-}
-
-// showList shows the open drafts and then the finished ones, or only the drafts that await the key in the query.
-func (s *Service) showList(w http.ResponseWriter, r *http.Request) error {
-	const listedSentences = 3
-	p := s.newPage(r, "list", "Drafts")
-	if signer, err := crypto.ParseAddress(r.Form.Get("signer")); err == nil {
-		p.Signer = &signer
-	}
-	var problem error
-	var finished []*summary
-	for _, d := range s.store.list() {
-		view, err := p.summarise(d, listedSentences)
-		problem = cmp.Or(problem, err)
-		if p.Signer == nil && d.Outcome != "" {
-			finished = append(finished, view)
-		} else if p.Signer == nil || d.active() && (err != nil || view.Progress.Needs(*p.Signer)) { // an unchecked draft may await the key
-			p.Drafts = append(p.Drafts, view)
-		}
-	}
-	p.Drafts = append(p.Drafts, finished...)
-	if p.loadError != nil {
-		problem = p.loadError
-	}
-	return p.render(w, problem)
-}
-
-// showProposals shows the proposals that can be voted on or vetoed.
-func (s *Service) showProposals(w http.ResponseWriter, r *http.Request) error {
-	p := s.newPage(r, "proposals", "Proposals")
-	members, noMembers := s.Node.AllMembers(r.Context())
-	proposals, err := s.Node.OpenProposals(r.Context())
-	p.members = slices.DeleteFunc(members, func(m wire.Member) bool { return !s.owns(m.Member) })
-	p.Proposals = proposals
-	for _, proposal := range proposals {
-		p.Actions(proposal.Actions) // reads the assets now, so that the page can report a failure
-	}
-	return p.render(w, cmp.Or(noMembers, err, p.loadError))
-}
-
-// ballot is how one of the organisation's members has voted, and how it can vote.
-type ballot struct {
-	Member  crypto.Address
-	Cast    string
-	Choices []string
-}
-
-// Ballots applies the ledger's rule: a member votes once while a proposal is open, and can veto once after it passes.
-func (p *page) Ballots(proposal wire.Proposal) (ballots []ballot) {
-	for _, m := range p.members {
-		b := ballot{Member: m.Member}
-		for _, vote := range proposal.Votes {
-			if vote.Member == m.Member {
-				b.Cast = vote.Choice
-			}
-		}
-		if open := proposal.Status == ledger.ProposalOpen.String(); open && b.Cast == "" {
-			b.Choices = []string{"yes", "no"}
-		} else if !open && b.Cast != "veto" {
-			b.Choices = []string{"veto"}
-		}
-		ballots = append(ballots, b)
-	}
-	return ballots
 }

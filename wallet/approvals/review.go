@@ -65,7 +65,7 @@ func (p *page) review(d draft) (v review, err error) {
 	for i, leg := range outflows {
 		rowOf(i).Unlisted = lookups.IsUnlisted(leg)
 	}
-	if d.Cancels == nil {
+	if !isCancellation(body) {
 		v.Overview = describer.Overview(body.Op, lookups)
 	}
 	if v.Overview != nil && len(outflows) > describe.FewRows {
@@ -138,17 +138,11 @@ func (p *page) lookups(d draft) (l describe.Lookups) {
 	return l
 }
 
-// brief describes another draft in one sentence.
-func (p *page) brief(d draft) *summary {
-	sentences, more := describe.Describer{Names: p}.Operation(d.File.Body.Sender, d.File.Body.Op)
-	return &summary{draft: d, Status: statusOf(d), Sentences: sentences[:1], More: more + len(sentences) - 1}
-}
-
 func (p *page) rivals(d draft) (rivals []*summary) {
 	for _, other := range p.store.list() {
 		named := d.Cancels != nil && *d.Cancels == other.ID // a cancellation's page already names its draft
 		if other.ID != d.ID && !named && other.Outcome == "" && other.holds(d.File.Body.Sender, d.File.Body.Nonce) {
-			rivals = append(rivals, p.brief(other))
+			rivals = append(rivals, p.brief(other, 1))
 		}
 	}
 	return rivals
@@ -162,13 +156,11 @@ func (p *page) completedBy(d draft) (completed []*summary, err error) {
 		return nil, nil
 	}
 	changed := func(ctx context.Context, account crypto.Address) (*wire.Authority, error) {
-		switch {
-		case account != sender:
+		if account != sender {
 			return p.authority(ctx, account)
-		case len(change.Keys) == 0:
-			return &wire.Authority{Threshold: 1, Keys: []ledger.Key{{Address: sender, Weight: 1}}}, nil
 		}
-		return &wire.Authority{Threshold: change.Threshold, Keys: change.Keys}, nil
+		after := newKeys(sender, change)
+		return &wire.Authority{Threshold: after.Threshold, Keys: after.Keys}, nil
 	}
 	for _, other := range p.store.list() {
 		if other.Outcome != "" || other.holds(sender, d.File.Body.Nonce) {
@@ -183,7 +175,7 @@ func (p *page) completedBy(d draft) (completed []*summary, err error) {
 			return nil, err
 		}
 		if after.Complete && !before.Complete {
-			completed = append(completed, p.brief(other))
+			completed = append(completed, p.brief(other, 1))
 		}
 	}
 	return completed, nil

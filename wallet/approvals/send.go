@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -137,8 +138,12 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	if err != nil {
 		return err
 	}
+	var oldKeys *keySet
+	if d.File.Body.Op.Kind() == ledger.KindSetKeys {
+		oldKeys = keysOf(progress.Accounts[0])
+	}
 	// This update orders the attempt against a withdrawal: either the withdrawal sees Sent, or nothing is sent.
-	if current, err := s.underRequest(d, func(d *draft) { d.Sent, d.rechecked = true, true }); err != nil || !current {
+	if current, err := s.underRequest(d, func(d *draft) { d.Sent, d.rechecked, d.OldKeys = true, true, oldKeys }); err != nil || !current {
 		return err
 	}
 	_, failure := s.Node.Submit(ctx, raw)

@@ -145,6 +145,9 @@ func (s *Service) routes() http.Handler {
 	mux.Handle("POST /drafts/{id}/send", s.endpoint(apikey.Read, s.action(permitted(s.requestSend))))
 	mux.Handle("POST "+DraftsPath, s.endpoint(apikey.Read, s.postFile))
 	mux.Handle("/new", s.endpoint(apikey.Submit, s.paymentForm))
+	mux.Handle(uploadPath, s.endpoint(apikey.Submit, s.uploadForm))
+	mux.Handle("/keys", s.endpoint(apikey.Submit, s.keysForm))
+	mux.Handle("/bank", s.endpoint(apikey.Submit, s.bankForm))
 	mux.Handle("POST /drafts/{id}/withdraw", s.endpoint(apikey.Submit, s.action(permitted(s.withdraw))))
 	mux.Handle("POST /drafts/{id}/cancel", s.endpoint(apikey.Submit, s.action(s.cancel)))
 	mux.Handle("POST "+NoncesPath+"{account}", s.endpoint(apikey.Submit, s.postNonce))
@@ -162,21 +165,23 @@ type handler func(w http.ResponseWriter, r *http.Request) error
 // endpoint checks the caller's key, limits the request's size and duration, and reports the handler's error.
 func (s *Service) endpoint(scope apikey.Scopes, h handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), nodeTimeout)
-		defer cancel()
-		r = r.WithContext(ctx)
-		isAPI, limit := strings.HasPrefix(r.URL.Path, api.Prefix+"/"), int64(maxFormBytes)
-		if isAPI {
-			limit = txfile.MaxBytes
-		}
-		r.Body = http.MaxBytesReader(w, r.Body, limit)
+		isAPI := strings.HasPrefix(r.URL.Path, api.Prefix+"/")
 		var err error
-		switch key := keyOf(ctx); {
+		switch key := keyOf(r.Context()); {
 		case key.Binding != nil || !key.Scopes.Has(scope):
 			err = reject(http.StatusForbidden, "this needs an API key that has the %s scope and is not bound to a customer's accounts", scope)
-		case !isAPI && r.ParseForm() != nil:
-			err = reject(http.StatusBadRequest, "the request is malformed or too large")
+		case isAPI:
+			r.Body = http.MaxBytesReader(w, r.Body, txfile.MaxBytes)
+		case r.URL.Path == uploadPath && r.Method == http.MethodPost:
+			err = parseUpload(w, r)
 		default:
+			if r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes); r.ParseForm() != nil {
+				err = reject(http.StatusBadRequest, "the request is malformed or too large")
+			}
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), nodeTimeout) // only now, because an upload can be slow
+		defer cancel()
+		if r = r.WithContext(ctx); err == nil {
 			err = h(w, r)
 		}
 		if err != nil {

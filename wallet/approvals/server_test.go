@@ -186,7 +186,7 @@ func TestKeyRecoveryProposalShowsAWarningAndCanBeVetoed(t *testing.T) {
 
 	yes := f.draftFile(1, "1")
 	yes.Body.Op = &ledger.CastVote{Proposal: id, Choice: ledger.ChoiceYes}
-	f.expect(f.submit(yes), http.StatusOK, "")
+	must(f.service.add(t.Context(), newDraft(yes), nil)) // as if the proposal had still been open
 	f.expect(f.request("GET", pathOf(yes), ""), http.StatusOK, warning)
 
 	if r := f.expect(f.request("GET", "/proposals", ""), http.StatusOK, "Vote veto"); strings.Contains(r.text, "Vote yes") {

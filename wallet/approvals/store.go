@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -45,6 +46,8 @@ type state struct {
 	Rejection string       `json:"rejection,omitempty"` // why a node has rejected the draft since the latest request
 	Declines  []decline    `json:"declines,omitempty"`  // shared, and never modified
 	Accepted  []acceptance `json:"accepted,omitempty"`  // shared, and never modified
+	Upload    *upload      `json:"upload,omitempty"`    // nil unless the draft was made from a payment file
+	OldKeys   *keySet      `json:"oldKeys,omitempty"`   // of a key change: the account's keys at the latest attempt to send it
 
 	Outcome     string       `json:"outcome"` // wire.OutcomePaid or wire.OutcomeFailed; empty while the draft is open
 	Message     string       `json:"message"`
@@ -64,6 +67,8 @@ type draft struct {
 	pause     time.Duration
 	failure   error
 	rechecked bool // the sender has checked for duplicates since the latest request or restart
+
+	notice url.Values // only in a request's result: the query with which the draft's page explains that nothing changed
 }
 
 // active reports whether the service collects signatures for the draft, or sends it.
@@ -73,6 +78,8 @@ func (d draft) active() bool { return d.Outcome == "" && !d.Withdrawn }
 type store struct {
 	dir  string
 	stop func(cause error) // stops the service
+
+	uploads sync.Mutex // held from the search for an upload's draft until that draft is stored
 
 	mu      sync.Mutex // guards the fields below, and the directory
 	drafts  map[crypto.Hash]draft

@@ -8,7 +8,8 @@ const pending = document.getElementById("pending");
 
 async function useWallet(provider) {
   const [account] = await provider.request({ method: "eth_requestAccounts" });
-  if (!form) return location.assign(`/?signer=${encodeURIComponent(account)}`);
+  document.cookie = `signer=${encodeURIComponent(account)}; Path=/; SameSite=Strict`; // only orders the list of drafts
+  if (!form) return location.assign("/");
   // Wallets sign typed data only for their selected chain.
   const chainId = `0x${JSON.parse(form.dataset.typed).domain.chainId.toString(16)}`;
   await selectChain(provider, chainId, form.dataset.network, form.dataset.explorer);

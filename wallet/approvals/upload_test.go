@@ -1,0 +1,214 @@
+package approvals
+
+import (
+	"fmt"
+	"io"
+	"mime/multipart"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/tallystick/tallystick/ledger"
+)
+
+// csv returns a payment file with a row to the fixture's payee for each "amount,reference,invoice text".
+func (f *fixture) csv(rows ...string) string {
+	text := "to,amount,reference,description\n"
+	for _, row := range rows {
+		text += f.payee.String() + "," + row + "\n"
+	}
+	return text
+}
+
+// uploadBody returns a multipart form with a file, and its content type. more is a query with further fields.
+func (f *fixture) uploadBody(file, more string) (body, contentType string) {
+	var b strings.Builder
+	w, fields := multipart.NewWriter(&b), must(url.ParseQuery(more+"&payer="+f.account.String()+"&asset=USD"))
+	for name, values := range fields {
+		for _, value := range values {
+			check(f.T, w.WriteField(name, value))
+		}
+	}
+	must(io.WriteString(must(w.CreateFormFile("file", "<i>bills.csv")), file))
+	check(f.T, w.Close())
+	return b.String(), w.FormDataContentType()
+}
+
+func (f *fixture) uploadIn(token, file, more string) reply {
+	body, contentType := f.uploadBody(file, more)
+	return f.request("POST", uploadPath+"?form="+token, body, "Content-Type", contentType)
+}
+
+func (f *fixture) upload(file, more string) reply { return f.uploadIn(f.openForm(), file, more) }
+
+// uploaded returns the draft to which an upload leads.
+func (f *fixture) uploaded(file, more string) string {
+	f.Helper()
+	draft, _, _ := strings.Cut(f.expect(f.upload(file, more), http.StatusSeeOther, "").url, "?")
+	return draft
+}
+
+func (f *fixture) expectDrafts(want int) {
+	f.Helper()
+	if got := len(f.service.store.list()); got != want {
+		f.Fatalf("the service has %d drafts, want %d", got, want)
+	}
+}
+
+func (f *fixture) pay(draft string) {
+	f.Helper()
+	f.sign(draft, f.keys[:2]...)
+	f.waitFor(draft, inState("paid"))
+}
+
+// uploadConcurrently returns the one draft to which several simultaneous uploads lead.
+func (f *fixture) uploadConcurrently(file, more string) string {
+	f.Helper()
+	replies := make([]reply, 6)
+	var group sync.WaitGroup
+	for i := range replies {
+		group.Go(func() { replies[i] = f.upload(file, more) })
+	}
+	group.Wait()
+	draft, _, _ := strings.Cut(replies[0].url, "?")
+	for _, r := range replies {
+		if f.expect(r, http.StatusSeeOther, ""); !strings.HasPrefix(r.url, draft) {
+			f.Fatalf("one file led to %s and %s", draft, r.url)
+		}
+	}
+	return draft
+}
+
+func TestSameFileReturnsItsDraftUntilTheClerkRepeatsIt(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,", "2.50,A-2,")
+	draft := f.uploadConcurrently(file, "totals=3.50")
+	f.lacks(f.expect(f.words(draft), http.StatusOK, "pays 3.50 USD in total"), "no other draft")
+	if page := f.request("GET", draft, ""); strings.Contains(page.raw, "<i>") || !strings.Contains(page.text, "<i>bills.csv") {
+		t.Errorf("the file's name is missing or is markup:\n%s", page.raw)
+	}
+	for _, step := range []func(){f.restart, func() { f.pay(draft) }, f.restart} {
+		step()
+		resaved := strings.NewReplacer(",", ";", "\n", "\r\n").Replace(file)
+		f.expect(f.words(f.upload(resaved, "accept=duplicates").url), http.StatusOK, "no other draft was created")
+		f.expectDrafts(1)
+	}
+
+	consent := formOf(f.request("GET", f.request("GET", "/upload?same="+path.Base(draft), "").url, "").raw)
+	f.pay(f.uploadConcurrently(file, consent))
+	f.uploaded(file, consent)
+	if f.expectDrafts(2); f.received() != "700" {
+		t.Errorf("the payee received %s", f.received())
+	}
+}
+
+func TestUploadStopsAtOtherDuplicatesUntilTheyAreAccepted(t *testing.T) {
+	f := newFixture(t)
+	f.pay(f.uploaded(f.csv("1.00,A-1,", "2.00,C-1,Invoice 77"), ""))
+	open := f.form("4")
+	open.Set("reference", "B-1")
+	f.expect(f.submitForm(f.openForm(), open), http.StatusSeeOther, "")
+	for i, c := range []struct{ row, finding string }{
+		{"1.00,a 1,", duplicates}, {"1.50,A-1,", reusedReference}, {"4.00,B-1,", duplicates},
+	} {
+		file := f.csv(c.row, fmt.Sprintf("0.1%d,NEW-%[1]d,", i))
+		refused := f.expect(f.upload(file, ""), http.StatusConflict, `value="`+c.finding+":")
+		f.expectDrafts(2 + i)
+		f.uploaded(file, formOf(refused.raw))
+	}
+}
+
+func TestJournalsRememberAFileWhoseDraftWasDeleted(t *testing.T) {
+	f := newFixture(t)
+	draft := f.uploaded(f.csv("1.00,A-1,"), "")
+	old := f.file(draft)
+	check(t, f.stop())
+	check(t, os.Remove(f.path(draft, fileSuffix))) // as after a crash between the journal and the draft
+	check(t, f.start())
+	again := f.uploaded(f.csv("1.00,A-1,", "2.00,A-2,"), "")
+	if f.file(again).Body.Nonce != old.Body.Nonce {
+		t.Fatal("the lost draft and the new one can both be paid")
+	}
+	f.pay(again)
+	check(t, f.stop())
+	check(t, os.Remove(f.path(again, fileSuffix)))
+	check(t, f.start())
+	f.expect(f.upload(f.csv("1.00,A-1,", "2.00,A-2,"), ""), http.StatusConflict, "may repeat another payment")
+}
+
+func TestUploadCanReplaceAWithdrawnDraft(t *testing.T) {
+	f := newFixture(t)
+	first, corrected := f.uploaded(f.csv("1.00,A-1,", "2.00,A-2,"), ""), f.csv("1.00,A-1,", "3.00,A-2,")
+	replaces := "replaces=" + path.Base(first)
+	f.expect(f.upload(corrected, replaces), http.StatusConflict, "only a withdrawn draft")
+	f.request("POST", first+"/withdraw", "")
+	f.expect(f.upload(corrected, ""), http.StatusConflict, `name="replaces"`)
+	second := f.uploadConcurrently(corrected, replaces)
+	f.expect(f.upload(f.csv("9.00,A-1,"), replaces), http.StatusConflict, "is taken by the draft")
+	f.pay(second)
+	f.waitFor(first, inState("replaced"))
+}
+
+func TestIncompleteCheckStopsAnUploadAndARetrySucceeds(t *testing.T) {
+	f := newFixture(t)
+	file, token := f.csv("1.00,A-1,"), f.openForm()
+	f.noHistory.Store(true)
+	if r := f.uploadIn(token, file, "accept=checkFailed"); r.status == http.StatusSeeOther || !strings.Contains(r.text, "could not be checked") {
+		t.Fatalf("got status %d:\n%s", r.status, r.text)
+	}
+	f.expectDrafts(0)
+	f.noHistory.Store(false)
+	for range 2 {
+		f.expect(f.uploadIn(token, file, ""), http.StatusSeeOther, "")
+	}
+	f.expect(f.uploadIn(token, f.csv("5.00,A-5,"), ""), http.StatusConflict, "already submitted with other details")
+	f.expectDrafts(1)
+}
+
+func TestRefusedFileNamesTheFieldThatResolvesIt(t *testing.T) {
+	f := newFixture(t)
+	for _, c := range []struct{ file, fields, message, remedy string }{
+		{"", "", "the file was not accepted", ""},
+		{"PK\x03\x04\x00\x00", "", "the file was not accepted", ""},
+		{f.csv("1.00,A,", "x,B,"), "", "line 3", ""},
+		{"to,amount\n" + usd().String() + ",1\n", "", "cannot receive USD", ""},
+		{f.csv(strings.Split(strings.Repeat("1,,;", ledger.MaxLegs)+"1,,", ";")...), "", "`tally pay`", ""},
+		{f.csv("1.00,B,"), "totals=2", "“Expected total” expects 2.00 USD", "totals=USD%3D1"},
+		{f.csv("1.00,C,", "1.00,C,"), "", "“Expected total”", "totals=2"},
+		{f.csv("1.00,D,"), "asset=", "fill in “Asset”", "asset=usd"},
+		{f.csv("1.00,caf\xe9,"), "", "“Encoding”", "encoding=windows-1252"},
+		{f.csv("1.000,E,"), "", "“Decimal mark”", "mark=point"},
+		{"xyz,amount\n<b>Payee</b>,1.11\n", "", "“Columns”", "columns=xyz%3Dto"},
+		{"to,amount,status\n" + f.payee.String() + ",1.12,Xyz\n", "", "“Required values”", "require=status%3DXyz"},
+	} {
+		drafts, r := len(f.service.store.list()), f.upload(c.file, c.fields)
+		r.text = strings.NewReplacer("<code>", "`", "</code>", "`").Replace(r.text)
+		f.lacks(f.expect(r, http.StatusUnprocessableEntity, c.message), " --")
+		if f.expectDrafts(drafts); c.remedy != "" {
+			f.uploaded(c.file, c.remedy)
+		}
+	}
+}
+
+func TestOnlyTheUploadAcceptsLargeRequests(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,")
+	file += strings.Repeat("\n", maxUploadBytes-len(file))
+	f.uploaded(file, "")
+	f.expect(f.upload(file+"\n", ""), http.StatusRequestEntityTooLarge, "larger than 4 MiB")
+	body, contentType := f.uploadBody(file+file, "")
+	for _, length := range []int64{int64(len(body)), -1} {
+		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", uploadPath, strings.NewReader(body))
+		r.Header.Set("Content-Type", contentType)
+		r.ContentLength = length
+		f.service.routes().ServeHTTP(w, r)
+		f.expect(reply{status: w.Code, text: w.Body.String()}, http.StatusRequestEntityTooLarge, "larger than 4 MiB")
+	}
+	f.expect(f.request("POST", "/new", "a="+strings.Repeat("x", maxFormBytes)), http.StatusBadRequest, "too large")
+	f.expect(f.request("POST", uploadPath, "a=b"), http.StatusBadRequest, "malformed")
+}
