@@ -117,7 +117,8 @@ func (m *maskedState) showChangeable(op ledger.Operation, use ledger.AllowanceUs
 	return err
 }
 
-// imaginaryFunds replaces each owner's balance with the sum of its legs.
+// imaginaryFunds replaces each owner's balance with the sum of its legs. A bank also keeps its imaginary reserve, which
+// the other legs need if they convert.
 type imaginaryFunds struct {
 	state *maskedState
 	given map[ledger.AllowanceID]ledger.Amount
@@ -141,6 +142,10 @@ func (f *imaginaryFunds) add(use *ledger.AllowanceUse) error {
 		given, _ = given.Add(use.Amount)
 	}
 	f.given[use.AllowanceID], f.spare[use.Asset] = given, spare
+	reserve, err := isReserve(f.state, use.Owner, use.Asset)
+	if sum, ok := given.Add(imaginaryReserve); reserve && ok {
+		given = sum
+	}
 	f.state.replaced[string(ledger.KeyBalance(use.Owner, use.Asset))] = ledger.EncodeBalance(&ledger.Balance{Available: given})
-	return nil
+	return err
 }

@@ -1,6 +1,9 @@
 package native
 
 import (
+	"cmp"
+	"slices"
+
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -8,12 +11,64 @@ import (
 
 // This file hides what simulating a payment in a deposit asset would otherwise reveal about banks and their customers.
 
-// An imaginary reserve is half of an imaginary supply, which is half of the largest amount. So no series of
-// conversions can take a supply below zero, or overflow a reserve.
+// Payments of up to maxSimulated in total can neither exhaust nor overflow an imaginary supply or reserve.
 var (
-	imaginarySupply, _  = ledger.AmountFromBytes([]byte{0: 0x80, 15: 0})
-	imaginaryReserve, _ = ledger.AmountFromBytes([]byte{0: 0x40, 15: 0})
+	imaginarySupply, _  = ledger.AmountFromBytes([]byte{0: 0x80, 15: 0}) // 2^127
+	imaginaryReserve, _ = ledger.AmountFromBytes([]byte{0: 0x40, 15: 0}) // 2^126
+	maxSimulated, _     = ledger.AmountFromBytes([]byte{0: 0x20, 15: 0}) // 2^125
 )
+
+// strainsBanks reports whether an operation pays more than maxSimulated in total, and pays in a deposit asset or to a
+// bank's issuer. Its result could then depend on which payments convert.
+func strainsBanks(b *apikey.Binding, state ledger.Reader, op ledger.Operation) (bool, error) {
+	payments, err := paymentsOf(b, state, op)
+	if err != nil {
+		return false, err
+	}
+	left, fits := maxSimulated, true
+	for i := 0; fits && i < len(payments); i++ {
+		left, fits = left.Sub(payments[i].Amount)
+	}
+	for i := 0; !fits && i < len(payments); i++ {
+		_, isDeposit, err1 := ledger.ReadDeposit(state, payments[i].Asset)
+		payeesDeposit, err2 := state.Get(ledger.KeyDeposit(payments[i].To))
+		if err := cmp.Or(err1, err2); err != nil || isDeposit || payeesDeposit != nil {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// paymentsOf returns the payee, asset and amount of an operation's legs, new holds, and captures of the key's holds.
+func paymentsOf(b *apikey.Binding, state ledger.Reader, op ledger.Operation) ([]ledger.Leg, error) {
+	var all ledger.Settle
+	switch o := op.(type) {
+	case *ledger.Transfer:
+		return o.Legs, nil
+	case *ledger.TransferFrom:
+		return o.Legs, nil
+	case *ledger.CreateHold:
+		all.Holds = []ledger.Hold{ledger.Hold(*o)}
+	case *ledger.CaptureHold:
+		all.Captures = []ledger.Capture{{Hold: o.Hold, Amount: o.Amount}}
+	case *ledger.Settle:
+		all = *o
+	}
+	payments := slices.Clone(all.Legs)
+	for _, h := range all.Holds {
+		payments = append(payments, ledger.Leg{To: h.To, Asset: h.Asset, Amount: h.Amount})
+	}
+	for _, c := range all.Captures {
+		h, err := ownHold(b, state, c.Hold)
+		if err != nil {
+			return nil, err
+		}
+		if h != nil {
+			payments = append(payments, ledger.Leg{To: h.To, Asset: h.Asset, Amount: c.Amount})
+		}
+	}
+	return payments, nil
+}
 
 // solventBanks is a state in which every bank has an ample supply and reserve, and no commitments. The real amounts
 // change with other customers' payments, and repeated simulations would find them. A bank whose issuer is one of the
@@ -56,22 +111,29 @@ func balanceIn(key []byte) (account, asset crypto.Address, ok bool) {
 	return account, asset, ok
 }
 
-// withReserve returns the record of a balance, with an imaginary amount if it is the reserve of another bank.
+// withReserve returns the record of a balance, with an imaginary amount if it is the reserve of another bank. Any other
+// customer's balance is limited to that amount, because the imaginary supply no longer keeps a credit from overflowing it.
 func (s solventBanks) withReserve(account, asset crypto.Address, value []byte) ([]byte, error) {
 	if s.binding.Allows(account) {
 		return value, nil
 	}
-	record, err := s.Reader.Get(ledger.KeyDeposit(account))
-	if err != nil || record == nil {
+	reserve, err1 := isReserve(s.Reader, account, asset)
+	balance, err2 := ledger.DecodeBalance(value)
+	if err := cmp.Or(err1, err2); err != nil || !reserve && balance.Available.Cmp(imaginaryReserve) <= 0 {
 		return value, err
+	}
+	balance.Available = imaginaryReserve
+	return ledger.EncodeBalance(&balance), nil
+}
+
+// isReserve reports whether an account's balance of an asset is a bank's reserve.
+func isReserve(state ledger.Reader, account, asset crypto.Address) (bool, error) {
+	record, err := state.Get(ledger.KeyDeposit(account))
+	if err != nil || record == nil {
+		return false, err
 	}
 	deposit, err := ledger.DecodeDeposit(record)
-	if err != nil || deposit.ReserveAsset != asset {
-		return value, err
-	}
-	balance, err := readRecord(s.Reader, ledger.KeyBalance(account, asset), ledger.DecodeBalance)
-	balance.Available = imaginaryReserve
-	return ledger.EncodeBalance(&balance), err
+	return deposit.ReserveAsset == asset, err
 }
 
 // withSupply returns the record of an asset, with an imaginary supply if it is a deposit asset.

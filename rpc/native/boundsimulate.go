@@ -22,6 +22,9 @@ func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger
 	if !ownsAll(b, body.Authorisers()) {
 		return nil, nil
 	}
+	if strains, err := strainsBanks(b, state, body.Op); strains || err != nil {
+		return nil, err
+	}
 	masked := &maskedState{solventBanks{state, b}, map[string][]byte{}}
 	switch use, delegated, err := ledger.ReadDelegatedUse(state, body); {
 	case err != nil:
