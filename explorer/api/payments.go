@@ -12,7 +12,7 @@ import (
 
 // PaymentParams select payments.
 type PaymentParams struct {
-	Asset      string      `query:"asset" maxLength:"42" example:"USD" doc:"Only payments in this asset (address or symbol). A conversion matches both of its assets or, with 'account', the one of that account"`
+	Asset      string      `query:"asset" maxLength:"42" example:"USD" doc:"Only payments in this asset (address or symbol). A conversion matches the asset on the side of 'account' or of a bound key, or else of 'payer' or 'payee'. With both or neither of those two, it matches both of its assets"`
 	Payer      string      `query:"payer" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only payments from this account"`
 	Payee      string      `query:"payee" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only payments to this account"`
 	Account    string      `query:"account" pattern:"^0x[0-9a-fA-F]{40}$" doc:"Only payments from or to this account"`

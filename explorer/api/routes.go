@@ -193,10 +193,11 @@ func (s *server) routes() []routeGroup {
 			}},
 			// Denied, because its steps are other customers' issues and redemptions.
 			{"/assets/{asset}/supply", denied, read(s.supply), huma.Operation{OperationID: "getSupplySeries", Summary: "Get an asset's supply over time"}},
-			{"/assets/{asset}/reconciliation", denied, read(s.reconciliation), huma.Operation{
+			{"/assets/{asset}/reconciliation", checked, read(s.reconciliation), huma.Operation{
 				OperationID: "getReconciliation",
 				Summary:     "Reconcile a deposit asset's supply and reserve over a period",
-				Description: "The period is that of a statement, so the `to` parameter is exclusive. Other assets have only their opening and closing supply.",
+				Description: "The period is that of a statement, so the `to` parameter is exclusive. Other assets have only their opening and closing supply. " +
+					"A bound key must be bound to the issuer.",
 			}},
 		}},
 		{"Holds", "Amounts reserved for a payee", []route{

@@ -3,6 +3,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,17 +114,15 @@ func (b bankBook) assets() []crypto.Address { return []crypto.Address{b.A, b.B, 
 // wanted reports whether a payment matches a filter. key is the only account of a bound key, or nil.
 func (p bankPayment) wanted(f PaymentFilter, key *crypto.Address) bool {
 	is := func(filter *crypto.Address, value crypto.Address) bool { return filter == nil || *filter == value }
-	onSide := func(a *crypto.Address) bool {
-		return is(a, p.from) && is(f.Asset, p.paid) || is(a, p.to) && is(f.Asset, p.received)
-	}
-	named := f.Payer != nil || f.Payee != nil
-	switch {
-	case p.settled != nil && !named && f.Account == nil && f.Asset == nil && key == nil:
-		return false
-	case key != nil && (!is(key, p.from) && !is(key, p.to) || !named && !onSide(key)):
+	if p.settled != nil && f.Payer == nil && f.Payee == nil && f.Account == nil && f.Asset == nil && key == nil {
 		return false
 	}
-	return onSide(f.Account) && is(f.Payer, p.from) && is(f.Payee, p.to) && (f.Type == "" || f.Type == p.kind) &&
+	own := cmp.Or(f.Account, key)
+	pays, receives := is(own, p.from), is(own, p.to)
+	if pays && receives && (f.Payer == nil) != (f.Payee == nil) {
+		pays, receives = f.Payer != nil, f.Payee != nil
+	}
+	return (pays && is(f.Asset, p.paid) || receives && is(f.Asset, p.received)) && is(f.Payer, p.from) && is(f.Payee, p.to) && (f.Type == "" || f.Type == p.kind) &&
 		(f.Reference == "" || p.reference == f.Reference)
 }
 
@@ -131,7 +130,7 @@ func (b bankBook) testPayments(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	maybe := func(a crypto.Address) *crypto.Address { return []*crypto.Address{&a, nil, nil}[random.IntN(3)] }
 	defer func() { b.r.scanLimit = MaxPaymentScan }()
-	for range 60 {
+	for range 90 {
 		like := b.payments[random.IntN(len(b.payments))]
 		if like.from.IsZero() || like.to.IsZero() {
 			continue
@@ -292,8 +291,10 @@ func (b bankBook) testReconciliation(t *testing.T) {
 			}
 		}
 	}
-	if _, err := b.r.ReconcileAsset(boundTo(t, "alice"), b.A, nil, nil); !errors.Is(err, ErrForbidden) {
-		t.Errorf("a bound key got %v", err)
+	for name, want := range map[string]error{"alice": ErrForbidden, "bankB": ErrForbidden, "bankA": nil} {
+		if _, err := b.r.ReconcileAsset(boundTo(t, name), b.A, nil, nil); !errors.Is(err, want) {
+			t.Errorf("the key of %s got %v, want %v", name, err, want)
+		}
 	}
 }
 
@@ -358,22 +359,42 @@ func TestAConversionIsFoundOnceInEitherAsset(t *testing.T) {
 			t.Errorf("%s: %+v", text, hits)
 		}
 	}
+	alice := ledgertest.Address("alice")
 	for _, c := range []struct {
 		ctx    context.Context
 		filter PaymentFilter
-		symbol string
+		symbol string // empty if the payment does not match
 	}{
 		{t.Context(), PaymentFilter{}, "EURA"},
 		{t.Context(), PaymentFilter{Payee: &bob}, "EURB"},
-		{t.Context(), PaymentFilter{Payee: &bob, Asset: &banks.A}, "EURA"},
+		{t.Context(), PaymentFilter{Payee: &bob, Asset: &banks.A}, ""},
+		{t.Context(), PaymentFilter{Payee: &bob, Asset: &banks.B}, "EURB"},
+		{t.Context(), PaymentFilter{Payer: &alice, Asset: &banks.B}, ""},
+		{t.Context(), PaymentFilter{Payer: &alice, Payee: &bob, Asset: &banks.A}, "EURA"},
+		{t.Context(), PaymentFilter{Payer: &alice, Payee: &bob, Asset: &banks.B}, "EURB"},
+		{t.Context(), PaymentFilter{Payer: &alice, Account: &bob, Asset: &banks.A}, ""},
 		{t.Context(), PaymentFilter{Asset: &banks.B}, "EURB"},
 		{boundTo(t, "bob"), PaymentFilter{}, "EURB"},
-		{boundTo(t, "alice"), PaymentFilter{Payee: &bob, Asset: &banks.B}, "EURA"},
+		{boundTo(t, "alice"), PaymentFilter{Payee: &bob, Asset: &banks.A}, "EURA"},
+		{boundTo(t, "alice"), PaymentFilter{Payee: &bob, Asset: &banks.B}, ""},
+		{boundTo(t, "bob"), PaymentFilter{Payee: &bob, Asset: &banks.A}, ""},
+		{boundTo(t, "alice", "bob"), PaymentFilter{Payee: &bob}, "EURB"},
+		{boundTo(t, "alice", "bob"), PaymentFilter{Payee: &bob, Asset: &banks.A}, ""},
 	} {
 		c.filter.Reference = "INV-9"
 		list, err := r.Payments(c.ctx, c.filter, Page{})
-		if err != nil || len(list.Items) != 1 || list.Items[0].Symbol != c.symbol || len(*list.Totals.Sums) != 1 || (*list.Totals.Sums)[0].Symbol != c.symbol {
-			t.Errorf("%s: %s, %v", jsonOf(t, c.filter), jsonOf(t, list), err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var listed, summed string
+		for _, m := range list.Items {
+			listed += m.Symbol
+		}
+		for _, sum := range *list.Totals.Sums {
+			summed += sum.Symbol
+		}
+		if listed != c.symbol || summed != c.symbol {
+			t.Errorf("%s: listed %q and summed %q, want %q", jsonOf(t, c.filter), listed, summed, c.symbol)
 		}
 	}
 	if p, err := r.Payment(t.Context(), fmt.Sprintf("P%d-1-2", block.Height)); err != nil || p.ID != id || p.Movements != 1 {

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"maps"
 	"math/big"
 	"slices"
@@ -22,6 +23,9 @@ const (
 // indexes that are usually most selective come first.
 func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
 	s := &paymentScan{reading: q, viewpoint: viewpoint{q.scope(f.Account), f.Asset, f.Payee != nil}, page: p}
+	if party := cmp.Or(f.Payer, f.Payee); (f.Payer == nil) != (f.Payee == nil) {
+		s.oneSided = s.accounts == nil || s.covers(party[:])
+	}
 	s.ofType(f)
 	ofAsset, eitherSide := s.inAsset(f)
 	balances := f // selects the balances whose entries lead to every match
@@ -53,9 +57,9 @@ func (q *reading) newPaymentScan(f PaymentFilter, p Page) *paymentScan {
 
 // inAsset adds the condition on the asset, and returns the index of its movements, or of all movements.
 //
-// A conversion matches both of its assets, so that a search finds it whether it names the asset that was requested
-// or the one that was paid. eitherSide is then true if a party's entry can be in the other asset. But a list of an
-// account's payments in an asset has only those that changed that balance, as its statement does.
+// A conversion matches only on the side of the scan's accounts, or else of the one party that the filter names, so
+// that the party's payments in an asset are those on its statement. Otherwise it matches both of its assets.
+// eitherSide is true if a named party's entry can be in the other asset.
 func (s *paymentScan) inAsset(f PaymentFilter) (index paymentIndex, eitherSide bool) {
 	if f.Asset == nil {
 		return paymentIndex{{table: "movements", where: sqlOf("1 = 1")}}, false
@@ -66,12 +70,19 @@ func (s *paymentScan) inAsset(f PaymentFilter) (index paymentIndex, eitherSide b
 		return paymentIndex{{table: "movements", where: where}}, false
 	}
 	received := receivedIn(*f.Asset)
-	if f.Account != nil { // without this filter, a bound key's own entries have the same effect
-		paid = paid.inside("", " AND (NOT "+isConverted+" OR m.payer = ?)", f.Account[:])
-		received = received.inside("", " AND m.payee = ?", f.Account[:])
+	if s.accounts != nil {
+		paid = joinSQL([]fragment{paid, anyOf([]fragment{sqlOf("NOT " + isConverted), oneOf("m.payer", s.accounts)})}, " AND ")
+		received = joinSQL([]fragment{received, oneOf("m.payee", s.accounts)}, " AND ")
 	}
-	s.conditions = append(s.conditions, anyOf([]fragment{paid, received}))
-	return paymentIndex{{table: "movements", where: where}, {table: "supplies", where: where}}, f.Payer != nil || f.Payee != nil
+	either := []fragment{paid, received}
+	switch {
+	case s.oneSided && s.ofPayee:
+		either[0] = paid.inside("", " AND NOT "+isConverted)
+	case s.oneSided:
+		either = either[:1]
+	}
+	s.conditions = append(s.conditions, anyOf(either))
+	return paymentIndex{{table: "movements", where: where}, {table: "supplies", where: where}}, !s.oneSided && (f.Payer != nil || f.Payee != nil)
 }
 
 // wantsReserves reports whether the filter can single out transfers of reserves. In other lists, each would repeat the

@@ -180,7 +180,7 @@ func (s *paymentScan) totalsOf(found scanResult) PaymentTotals {
 }
 
 // sidesOf returns a match as it counts in the sums. A conversion counts in the asset in which it is shown, or in both
-// assets if the scan's accounts paid themselves.
+// assets if the scan's accounts paid themselves and the filter selects neither side.
 func (s *paymentScan) sidesOf(m match) []match {
 	if m.received.IsZero() {
 		return []match{m}
@@ -188,7 +188,7 @@ func (s *paymentScan) sidesOf(m match) []match {
 	paid, received := m, m
 	paid.in, received.out, received.asset = false, false, m.received
 	switch {
-	case m.in && m.out && s.asset == nil:
+	case m.in && m.out && s.asset == nil && !s.oneSided:
 		return []match{paid, received}
 	case s.showsReceived(m.out, m.in, m.received):
 		return []match{received}

@@ -135,6 +135,7 @@ type paymentScan struct {
 	*reading
 	page       Page           // gives the direction
 	viewpoint                 // its accounts are sorted, and payments are in or out for them; nil for the whole ledger
+	oneSided   bool           // the filter names only the payer or only the payee, and the scan covers that account
 	conditions []fragment     // on the movement m
 	indexes    []paymentIndex // at least one is chronological
 }

@@ -32,21 +32,19 @@ type BankChanges struct {
 	PaidOut  string `json:"paidOut" pattern:"^[0-9]+$" doc:"The payments to other banks, which lower the supply and the reserve"`
 
 	OpeningReserve ledger.Amount `json:"openingReserve"`
-	ReserveFunding string        `json:"reserveFunding" pattern:"^-?[0-9]+$" doc:"The net sum of the issuer's other movements of the reserve asset, which its statement lists"`
+	ReserveFunding string        `json:"reserveFunding" pattern:"^-?[0-9]+$" doc:"The remainder of the reserve's change, after paidIn and paidOut. It is derived, so compare it with the issuer's statement of the reserve asset"`
 	ClosingReserve ledger.Amount `json:"closingReserve" doc:"openingReserve + paidIn - paidOut + reserveFunding"`
 }
 
 // ReconcileAsset returns an asset's figures for a period, whose bounds are as in StatementFilter. It reads running
-// sums, so its cost does not depend on the number of payments.
+// sums, so its cost does not depend on the number of payments. A bound key must be bound to the issuer.
 func (r *Reader) ReconcileAsset(ctx context.Context, asset crypto.Address, from, to *ledger.UnixTime) (*AssetReconciliation, error) {
 	return view(ctx, r, func(q *reading) *AssetReconciliation {
-		if q.binding() != nil {
-			q.fail(ErrForbidden)
-		}
 		recordAt := func(end int64) *store.AssetRecord {
 			return recordBefore[store.AssetRecord](q, store.KindAsset, asset[:], end)
 		}
 		ref, now := q.known(asset), recordAt(q.end())
+		q.requireOwn(now.Issuer)
 		f := StatementFilter{Account: now.Issuer, From: from, To: to}
 		if now.Deposit != nil {
 			f.Asset = now.Deposit.ReserveAsset

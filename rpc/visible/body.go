@@ -28,8 +28,11 @@ func Body(b *apikey.Binding, body *ledger.Body, events []wire.Event) (seen ledge
 
 // SeesEveryUse reports whether the body uses allowances, and one of the key's accounts is the owner or the payee in
 // each use. The key then sees the whole operation and its memo, although the transaction is partial for a payee,
-// who does not see the allowance's events.
+// who does not see the allowance's events. The same applies to the holder in a redemption, which the issuer can delegate.
 func SeesEveryUse(b *apikey.Binding, body *ledger.Body) bool {
+	if redeem, ok := body.Op.(*ledger.Redeem); ok {
+		return Any(b, redeem.From)
+	}
 	uses := body.AllowanceUses()
 	return len(uses) > 0 && !slices.ContainsFunc(uses, func(u ledger.AllowanceUse) bool { return !Any(b, u.Owner, u.Payee) })
 }

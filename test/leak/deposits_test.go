@@ -4,6 +4,7 @@ package leak
 
 import (
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,8 @@ type conversions struct {
 	settlement *ledger.Tx     // captures a hold of the stranger and one of the customer
 	capture    *ledger.Tx     // by the merchant, of a hold of the stranger
 	tenantHold crypto.Address // for the savings account, and still open
+	escrow     *ledger.Tx     // creates a committed hold whose arbiter is the customer
+	withdrawal *ledger.Tx     // a redemption that the customer signs, and that the bank's online key sends
 }
 
 // openBanks commits a block that creates two deposit assets and their customers.
@@ -69,6 +72,8 @@ func (c *chain) depositsBlocks() {
 	incoming := c.whole(create(leg(tenant, savings, c.depositA, 4400)), tenant)
 	wallet := c.fromWallet(customer, leg(customer, supplier, c.depositA, 4500))
 	c.shared = append(c.shared, wallet)
+	escrow := create(leg(tenant, supplier, c.depositA, 4800))
+	escrow.Arbiter = address(customer)
 	redemptions := c.grant(supplier, c.depositA, c.secretLimit())
 	redemptions.Purpose = ledger.PurposeRedeem
 	c.conversions = conversions{
@@ -79,10 +84,13 @@ func (c *chain) depositsBlocks() {
 		}}, supplier),
 		capture:    c.secret(&ledger.CaptureHold{Hold: c.holdID(forMerchant), Amount: ledger.NewAmount(1), Reference: c.secretText()}, merchant),
 		tenantHold: c.holdID(incoming),
+		escrow:     c.whole(escrow, tenant),
 	}
+	redeem := &ledger.Redeem{Asset: c.depositA, From: address(customer), Amount: ledger.NewAmount(4700)}
+	c.conversions.withdrawal = c.partialWithMemo(redeem, "A memo for the customer", supplier, customer)
 	c.block(forMerchant, forSupplier, outgoing, incoming, wallet, c.conversions.batch, c.conversions.settlement, c.conversions.capture,
 		c.next(redemptions, "", bankA),
-		c.partial(&ledger.Redeem{Asset: c.depositA, From: address(customer), Amount: ledger.NewAmount(4700)}, supplier, customer),
+		c.conversions.escrow, c.conversions.withdrawal,
 		c.secret(&ledger.FreezeBalance{Asset: c.depositB, Account: address(merchant), Amount: c.secretAmount()}, bankB),
 		c.secret(&ledger.FreezeHolder{Asset: c.depositB, Account: address(tenant)}, bankB), // so that it cannot pay this bank
 		c.next(&ledger.ApproveHolder{Asset: c.depositB, Account: address(rival)}, "", bankB),
@@ -141,6 +149,7 @@ func (s *survey) checkSupplyHidden(t *testing.T) {
 		request("eth_call", totalSupply, "latest"):                                 ".result",
 		request("eth_call", totalSupply, fmt.Sprintf("%#x", uint64(s.Height()-1))): ".result",
 		api.Prefix + "/assets/" + symbolA:                                          ".supply",
+		api.Prefix + "/assets/" + symbolA + "/reconciliation":                      ".deposit.closingReserve",
 	} {
 		for key, want := range map[*client]bool{s.customer: false, banker: true, s.staff: true} {
 			a := key.send(call{text: text})
@@ -229,6 +238,72 @@ func (s *survey) checkSimulatedConversions(t *testing.T) {
 	for _, method := range []string{"eth_call", "eth_estimateGas"} {
 		if staff, own := s.staff.call(method, wallet), s.customer.call(method, wallet); staff.succeeded() || !own.succeeded() {
 			t.Errorf("%s above the reserve: the staff got %s, and the customer %s", method, staff.body, own.body)
+		}
+	}
+}
+
+// The customer tries to exhaust or overflow the imaginary reserves and supplies, which only a conversion would notice.
+func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
+	c := newChain(t)
+	c.buildHistory()
+	s := &survey{tables: readTables(c), customer: c.signIn(customerKey)}
+	power := func(n uint) ledger.Amount {
+		return must(ledger.ParseAmount(new(big.Int).Lsh(big.NewInt(1), n).String()))
+	}
+	grant := func(owner string, asset crypto.Address) *ledger.Tx {
+		return s.next(s.grant(customer, asset, power(127)), "", owner)
+	}
+	huge := func(from, to string, asset crypto.Address, amount ledger.Amount) ledger.Leg {
+		return ledger.Leg{From: address(from), To: address(to), Asset: asset, Amount: amount}
+	}
+	compare := func(name string, want string, op func(payee string) ledger.Operation) {
+		t.Helper()
+		same, other := s.simulated(s.customer, customer, op(stranger)), s.simulated(s.customer, customer, op(supplier))
+		if same != other || !strings.Contains(same, want) {
+			t.Errorf("%s: want %q, got %.200q within the bank and %.200q between banks", name, want, same, other)
+		}
+	}
+	aboveReserve, _ := power(126).Add(ledger.NewAmount(1))
+	s.block(grant(rival, s.depositA), grant(rival, s.eur), grant(bankA, s.eur))
+	compare("one debit", "notPermitted", func(payee string) ledger.Operation { return debit(huge(rival, payee, s.depositA, aboveReserve)) })
+	compare("many debits", "notPermitted", func(payee string) ledger.Operation {
+		return debit(slices.Repeat([]ledger.Leg{huge(rival, payee, s.depositA, power(122))}, 17)...)
+	})
+	compare("the largest debit", "applied", func(payee string) ledger.Operation { return debit(huge(rival, payee, s.depositA, power(125))) })
+	compare("a debit that empties the reserve", "applied", func(payee string) ledger.Operation {
+		return debit(leg(bankA, savings, s.eur, 1), leg(rival, payee, s.depositA, 1))
+	})
+	compare("a debit that fills the reserve", "notPermitted", func(payee string) ledger.Operation {
+		return debit(huge(rival, bankB, s.eur, power(127)), huge(rival, payee, s.depositA, power(126)))
+	})
+
+	supplyB := must(ledger.DecodeAsset(must(must(s.Backend().State()).Get(ledger.KeyAsset(s.depositB))))).Supply
+	rest, _ := ledger.MaxAmount.Sub(supplyB)
+	s.block(s.next(&ledger.Issue{Asset: s.depositB, To: address(supplier), Amount: rest}, "", bankB),
+		s.next(&ledger.Issue{Asset: s.depositA, To: address(customer), Amount: power(127)}, "", bankA))
+	compare("a payee with nearly the whole supply", "applied", func(payee string) ledger.Operation {
+		return transfer(huge(customer, payee, s.depositA, power(125)))
+	})
+	compare("a payment", "notPermitted", func(payee string) ledger.Operation { return transfer(huge(customer, payee, s.depositA, aboveReserve)) })
+	compare("a hold", "notPermitted", func(payee string) ledger.Operation {
+		return new(ledger.CreateHold(s.hold(huge(customer, payee, s.depositA, aboveReserve), day)))
+	})
+	compare("a settlement", "notPermitted", func(payee string) ledger.Operation {
+		l := huge(customer, payee, s.depositA, power(125))
+		return &ledger.Settle{Legs: []ledger.Leg{l}, Holds: []ledger.Hold{s.hold(l, day), s.hold(l, day)}}
+	})
+}
+
+// checkMemosKept checks transactions of other senders that concern no third customer.
+func (s *survey) checkMemosKept(t *testing.T) {
+	for tx, provable := range map[*ledger.Tx]bool{s.conversions.escrow: true, s.conversions.withdrawal: false} {
+		for _, text := range []string{request("ledger_getTransaction", tx.Hash), api.Prefix + "/transactions/" + tx.Hash.String()} {
+			if a := s.customer.send(call{text: text}); !strings.Contains(a.body, tx.Memo) {
+				t.Errorf("%T: want the memo, got %s", tx.Op, a.body)
+			}
+		}
+		if a := s.customer.call("ledger_getReceiptProof", tx.Hash); a.succeeded() != provable {
+			t.Errorf("%T: want a proof: %t, got %.300s", tx.Op, provable, a.body)
 		}
 	}
 }

@@ -40,7 +40,10 @@ var withoutMarkers = map[string]apikey.Policy{
 }
 
 // neverSucceeds lists the endpoints that the customer may call, but for which the test has no valid request.
-var neverSucceeds = map[string]bool{"/": true, "POST /theme": true, "ledger_unsubscribe": true, "eth_unsubscribe": true}
+var neverSucceeds = map[string]bool{
+	"/": true, "POST /theme": true, "ledger_unsubscribe": true, "eth_unsubscribe": true,
+	"GET /api/v1/assets/{asset}/reconciliation": true, // the customer issues no asset; see checkSupplyHidden
+}
 
 // showsPayments lists the endpoints that must show the reference of one of the customer's payments.
 var showsPayments = []string{

@@ -16,6 +16,7 @@ func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	t.Run("a simulation of delegated work reveals no holder", s.checkSimulatedDelegation)
 	t.Run("a rejection does not measure a reserve", s.checkLackOfReserves)
 	t.Run("the customer sees its whole conversion", s.checkOwnConversions)
+	t.Run("an arbiter and a redeeming holder keep the memo", s.checkMemosKept)
 	t.Run("an issuer's key sees only the movement of its reserve", s.checkBanker)
 	t.Run("a shared transaction does not reveal the other customer's position", s.checkSharedTransaction)
 	s.staff.awaitIndex()
