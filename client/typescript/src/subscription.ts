@@ -12,7 +12,7 @@ const maxBufferedLength = 8 << 20;
  * failure is a NodeError.
  *
  * A WebSocket cannot be paused, so it is closed if the reader falls too far behind. The reader then receives the buffered
- * notices, and resubscribes from the last one.
+ * notices, and resubscribes from the last one. The notice that exceeds the limit is kept, so one of any size makes progress.
  */
 export class Socket {
   readonly #socket: WebSocket;

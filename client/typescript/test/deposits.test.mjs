@@ -14,7 +14,7 @@ const blocks = 24;
 const hash = `0x${"2".repeat(64)}`;
 
 // startNode serves a chain with one deposit in each block. Its notices are large, and it sends them all at once.
-async function startNode(t) {
+async function startNode(t, last = blocks, noticeLength = 1 << 19) {
   const server = createServer(async (request, response) => {
     response.end(JSON.stringify({ result: (await json(request)).method === "ledger_status" ? status : null }));
   });
@@ -25,11 +25,13 @@ async function startNode(t) {
         JSON.stringify({ id, result: { ledger_status: network, ledger_getBlock: { height: params[0], hash } }[method] ?? "0x1" }),
       );
       if (method !== "ledger_subscribe") return;
-      for (let { height } = params[1].cursor; height <= blocks; height++) {
+      const { cursor } = params[1];
+      socket.send(JSON.stringify({ method: "ledger_subscription", params: { result: { cursor } } }));
+      for (let height = cursor.height + (cursor.index < 0 ? 0 : 1); height <= last; height++) {
         const events = [{ type: "issue", to: account, amount: String(height) }];
         const result = {
           cursor: { height, index: 0 },
-          receipt: { height, blockHash: hash, events, message: "x".repeat(1 << 19) },
+          receipt: { height, blockHash: hash, events, message: "x".repeat(noticeLength) },
         };
         socket.send(JSON.stringify({ method: "ledger_subscription", params: { result } }));
       }
@@ -59,6 +61,17 @@ test("a slow consumer's buffer is bounded, and it misses and repeats nothing", a
     Array.from({ length: blocks }, (_, i) => i + 1),
   );
   assert.match(retries[0], /fell behind/);
+});
+
+test("a feed makes progress through consecutive notices that each exceed its buffer", async (t) => {
+  const { url } = await startNode(t, 3, 9 << 20);
+  const client = await connect({ nodes: [url], network });
+  const amounts = [];
+  for await (const { deposits } of client.deposits({ accounts: [account], fromHeight: 1 })) {
+    amounts.push(...deposits.map(({ amount }) => Number(amount)));
+    if (amounts.at(-1) === 3) break;
+  }
+  assert.deepEqual(amounts, [1, 2, 3]);
 });
 
 const [payer, hold, noHold] = ["3", "4", "0"].map((digit) => `0x${digit.repeat(40)}`);
