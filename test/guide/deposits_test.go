@@ -2,31 +2,13 @@
 
 package guide
 
-import (
-	"regexp"
-	"slices"
-	"strings"
-	"testing"
-
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
-)
-
-func TestDepositsGuideCommandsWork(t *testing.T) {
-	t.Parallel()
-	examples := slices.Concat(readExamples(t, "../../docs/payments/README.md"), depositsGuide(t), []example{{commands: "stop_devnet\n"}})
-	checkExamples(t, examples, devnettest.FreePorts(t, 4))
-}
+import "testing"
 
 // depositsGuide returns the examples of docs/payments/deposits.md, with checks of the claims that the page makes without commands.
 func depositsGuide(t *testing.T) []example {
-	examples := readExamples(t, "../../docs/payments/deposits.md")
-	// Each keyed command is repeated, which must change none of the amounts that the page shows.
-	keyed := regexp.MustCompile(`(?m)^.* --idempotency-key .* --yes\n`)
 	// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage. A day can end during the test.
-	adapt := strings.NewReplacer("strandedAccounts,", "chainHalt,strandedAccounts,", "period=today", "from=2020-01-01")
-	for i, e := range examples {
-		examples[i].commands = keyed.ReplaceAllString(adapt.Replace(e.commands), "$0$0")
-	}
+	examples := replaceIn(repeatKeyed(paymentGuide(t, "deposits.md")),
+		"strandedAccounts,", "chainHalt,strandedAccounts,", "period=today", "from=2020-01-01")
 	insertAfter(t, examples, "--amount 300", refused("transfer --to $bob --asset USDA --amount 450.01 --keys alice"))
 	insertAfter(t, examples, "freeze USDA $server",
 		refused("asset issue --asset USDA --amount 1 --to $alice --owner $issuer_a --keys server"),

@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
 // separateMachines gives each party of docs/payments/holds.md a home with only its own key. `on PARTY` selects that home.
@@ -15,7 +13,7 @@ const separateMachines = `on() { export HOME="$PWD/$1" TALLY_HOME="$PWD/$1/walle
 index=0
 for party in Bank Alice Bob; do
 	on $party
-	echo test test test test test test test test test test test junk | tally key import --light --index $index -
+	tally key import --light --index $index words.txt
 	index=$((index + 1))
 done
 `
@@ -36,10 +34,10 @@ tally tx sign settlement.json --yes
 tally tx send settlement.json
 `
 
-// In one home, the parties would share their keys and nonce reservations, which hides a recipe's dependence on either.
-func TestHoldRecipesWorkWithEachPartyOnItsOwnMachine(t *testing.T) {
-	t.Parallel()
-	examples := readExamples(t, "../../docs/payments/holds.md")
+// holdsGuide returns the examples of docs/payments/holds.md, with each party on its own machine. In one home, the parties
+// would share their keys and nonce reservations, which hides a recipe's dependence on either.
+func holdsGuide(t *testing.T) []example {
+	examples := paymentGuide(t, "holds.md")
 	examples[0].commands += separateMachines
 	party := regexp.MustCompile(`(?m)^# (Bank|Alice|Bob)$`)
 	for i := 1; i < len(examples); i++ {
@@ -54,5 +52,5 @@ func TestHoldRecipesWorkWithEachPartyOnItsOwnMachine(t *testing.T) {
 		}
 		examples[i].commands = commands
 	}
-	checkExamples(t, examples, devnettest.FreePorts(t, 4))
+	return examples
 }

@@ -7,9 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"regexp"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/client"
@@ -20,42 +17,33 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
-// The indexes of the keys that docs/payments/incidents.md imports.
+// The indexes of the thief's key, and of keys that docs/payments/incidents.md imports.
 const thiefKey, bobKey, carolKey, newBobKey = 9, 21, 22, 27
 
 func guideKey(index uint32) *crypto.PrivateKey { return layout.DeriveKeys(index, 1)[0] }
 
-// The test runs every recipe of docs/payments/incidents.md. Between the page's blocks, it adds the parties that a reader does not play.
+// theft gives a thief who has Bob's key a hold and an allowance, and locks Bob out.
+const theft = `thief=$(key thief 9)
+hold=$(tally hold create --to $thief --asset EUR --amount 300 --expires-in 30d --keys bob --yes | hold_address)
+tally allowance grant --spender $thief --asset EUR --amount 1000 --any-payee --expires-in 30d --keys bob --yes
+tally account keys set --threshold 1 --key $thief=1 --accept survivingAllowances --keys bob --yes`
+
+// The test runs every recipe of docs/payments/incidents.md, and then another guide in the same shell. Between the page's
+// blocks, it adds the parties that a reader does not play.
 func TestIncidentRecipesWork(t *testing.T) {
 	t.Parallel()
 	base := devnettest.FreePorts(t, 4)
 	url := fmt.Sprintf("http://127.0.0.1:%d", base)
-	examples := readExamples(t, "../../docs/payments/incidents.md")
-	// Every list has several pages, and each remedy that pays a fixed amount is repeated.
-	remedy := regexp.MustCompile(`(?m)^.*(--holder \$(alice|nobody)|refund-7|--asset GOLD2) .*\n`)
-	// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage.
-	adapt := strings.NewReplacer("limit=1000", "limit=1",
+	examples := replaceIn(repeatKeyed(paymentGuide(t, "incidents.md")),
+		"limit=1000", "limit=1", // every list has several pages
+		// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage.
 		"proposal create", "proposal create --accept chainHalt", "proposal vote", "proposal vote --accept chainHalt")
-	for i, e := range examples {
-		examples[i].commands = remedy.ReplaceAllString(adapt.Replace(e.commands), "$0$0")
-	}
-	// after appends commands to the first block that contains text.
-	after := func(text string, commands ...string) {
-		i := slices.IndexFunc(examples, func(e example) bool { return strings.Contains(e.commands, text) })
-		if i < 0 {
-			t.Fatalf("no block contains %q", text)
-		}
-		examples[i].commands += strings.Join(commands, "\n") + "\n"
-	}
-	refused := func(command string) string {
-		return fmt.Sprintf(`code=0; tally %s --yes || code=$?; test $code = 7`, command)
-	}
+	after := func(text string, commands ...string) { insertAfter(t, examples, text, commands...) }
 
 	after("--key $carol=2", callback(t, func(string) error { return payFromWallet(t.Context(), url) }))
 
 	th := &thief{}
-	after("--key $thief=1",
-		`hold=$(curl -fsS "$api/holds?account=$bob&status=open" | grep -o '"hold":"[^"]*' | cut -d '"' -f 4)`,
+	after("rescue.json", theft,
 		"tally hold create --to $bob --asset EUR --amount 7 --expires-in 30d --keys carol2 --yes",
 		callback(t, func(hold string) error { return th.start(t.Context(), url, hold) })+"?$hold",
 		// However fast the recipe runs, the thief tries everything after each of its commands.
@@ -64,9 +52,13 @@ func TestIncidentRecipesWork(t *testing.T) {
 		"tally account show $carol2 | grep 'held 7'")
 
 	after("account close $alice2", refused("transfer --to $alice2 --asset EUR --amount 1 --keys carol2"))
+	after("--symbol GOLD ", "tally asset issue --asset GOLD --amount 1000000 --to $thief --keys mint --yes")
 	after("--pause GOLD",
 		refused("asset pause GOLD --keys mint"), refused("transfer --to $carol2 --asset GOLD --amount 1 --keys thief"))
-	after("pay reconciled.csv", `tally asset show GOLD2 --json | grep '"supply":"100"'`)
+	after("payments.csv", `curl -fsS "$api/payments.csv?asset=GOLD" | grep ,issue,1000000,GOLD,`)
+	after("pay reconciled.csv", "tally pay reconciled.csv --asset GOLD2 --expect-total GOLD2=100 --skip-duplicates "+
+		"--from $issuer --keys officers --also-sign $officer1,$officer2 --yes",
+		"tally account show $carol2 | grep '^GOLD2  *30$'", `tally asset show GOLD2 --json | grep '"supply":"100"'`)
 	after("--set-power $bank_d=0", `until tally member show $bank_d --json | grep '"power":0,'; do sleep 0.2; done`,
 		"tally transfer --to $carol2 --asset EUR --amount 3 --keys alice3 --yes")
 	after("--remove $bank_d", refused("transfer --to $carol2 --asset EUR --amount 1 --keys alice3"),
@@ -75,7 +67,7 @@ func TestIncidentRecipesWork(t *testing.T) {
 		"tally account admit $bank_d --keys bank-a --accept revivedKeys --yes", "tally account show $bank_d | grep '^can act  *no'")
 	after("revoke --all --from $bank_c", refused("account admit $buyer --owner $bank_c --keys thief"))
 
-	checkExamples(t, examples, base)
+	followGuides(t, base, examples, bulkGuide(t))
 }
 
 // callback returns a shell command that runs f in this process, and fails if f does. The command ends with a URL,

@@ -24,16 +24,9 @@ const patientCurl = `curl() {
 }
 `
 
-// TestTutorialCommandsPrintTheDocumentedOutput runs each page's sh blocks in one shell, on other ports. A text block shows
-// some of the lines that the preceding sh block must print.
 func TestTutorialCommandsPrintTheDocumentedOutput(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"start/tutorial.md", "payments/assets.md", "payments/holds.md"} {
-		t.Run(page, func(t *testing.T) {
-			t.Parallel()
-			checkExamples(t, readExamples(t, "../../docs/"+page), devnettest.FreePorts(t, 4))
-		})
-	}
+	checkExamples(t, readExamples(t, "../../docs/start/tutorial.md"), devnettest.FreePorts(t, 4))
 }
 
 // checkExamples runs the examples in one shell, with a devnet at the given base port, and checks their output.
@@ -54,7 +47,7 @@ func checkExamples(t *testing.T, examples []example, base int) {
 	}
 }
 
-// An example is a block of commands, and the output that its page shows, if any.
+// An example is an sh block, and the following text block, if any, which shows some of the lines that it must print.
 type example struct{ commands, shown string }
 
 // insertAfter appends commands to the first block that contains text.
@@ -72,13 +65,18 @@ func refused(arguments string) string {
 	return fmt.Sprintf(`code=0; tally %s --yes || code=$?; test $code = 7`, arguments)
 }
 
-func readExamples(t *testing.T, path string) (examples []example) {
+func readPage(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, block := range regexp.MustCompile("(?s)```(sh|text)\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+	return string(text)
+}
+
+func readExamples(t *testing.T, path string) (examples []example) {
+	t.Helper()
+	for _, block := range regexp.MustCompile("(?s)```(sh|text)\n(.*?)```").FindAllStringSubmatch(readPage(t, path), -1) {
 		switch {
 		case block[1] == "sh":
 			examples = append(examples, example{commands: block[2]})
