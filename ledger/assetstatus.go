@@ -42,8 +42,8 @@ func (s AssetStatus) pausedByNetwork() bool {
 	return s == AssetPausedByNetwork || s == AssetPausedByBoth || s == AssetRetiredAndPaused
 }
 
-// retired reports whether the asset can only be redeemed and clawed back.
-func (s AssetStatus) retired() bool { return s == AssetRetired || s == AssetRetiredAndPaused }
+// Retired reports whether the asset can only be redeemed and clawed back.
+func (s AssetStatus) Retired() bool { return s == AssetRetired || s == AssetRetiredAndPaused }
 
 // moving checks that the asset exists and is neither retired nor paused.
 func (s *state) moving(asset crypto.Address) Code {
@@ -57,7 +57,7 @@ func (s *state) moving(asset crypto.Address) Code {
 // moves checks that an asset with this status can be moved or issued.
 func (s AssetStatus) moves() Code {
 	switch {
-	case s.retired():
+	case s.Retired():
 		return CodeAssetRetired
 	case s.paused():
 		return CodeAssetPaused
@@ -82,7 +82,7 @@ func (s *state) stepByIssuer(asset, sender crypto.Address, e EventType, already 
 	if code != Applied {
 		return code
 	}
-	if c.value.Status.retired() {
+	if c.value.Status.Retired() {
 		return CodeAssetRetired
 	}
 	return s.step(c, e, already)

@@ -59,7 +59,7 @@ func (s *state) mayHold(asset, account crypto.Address) Code {
 	switch {
 	case a.Flags&FlagRestricted != 0 && !h.value.Approved && account != a.Issuer:
 		return CodeRecipientNotApproved
-	case h.value.Frozen && !a.Status.retired():
+	case h.value.Frozen && !a.Status.Retired():
 		return CodeRecipientFrozen
 	}
 	return Applied
@@ -82,7 +82,7 @@ func (s *state) mayPayHeld(asset, account crypto.Address) Code {
 // remaining units can only be redeemed or clawed back by the issuer.
 func (s *state) maySpend(asset, account crypto.Address, amount Amount) Code {
 	c := s.asset(asset)
-	if c.value.Flags&FlagFreezable == 0 || c.value.Status.retired() {
+	if c.value.Flags&FlagFreezable == 0 || c.value.Status.Retired() {
 		return Applied
 	}
 	h := s.holder(asset, account)

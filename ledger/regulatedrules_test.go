@@ -38,8 +38,8 @@ func TestAssetStatusAllowsOnlyValidTransitions(t *testing.T) {
 				t.Errorf("%s after %s is %s, %v", s, e.Name(), next, ok)
 			}
 		}
-		if s.paused() != (p.issuer || p.network) || s.pausedByNetwork() != p.network || s.retired() != p.retired || s.String() == "unknown" {
-			t.Errorf("%s is paused %v, by the network %v, retired %v", s, s.paused(), s.pausedByNetwork(), s.retired())
+		if s.paused() != (p.issuer || p.network) || s.pausedByNetwork() != p.network || s.Retired() != p.retired || s.String() == "unknown" {
+			t.Errorf("%s is paused %v, by the network %v, retired %v", s, s.paused(), s.pausedByNetwork(), s.Retired())
 		}
 		a := Asset{Symbol: "A", Name: "A", Issuer: crypto.Address{1}, Status: s}
 		if got, err := DecodeAsset(record(writeRecord[Asset], a)); err != nil || got != a {

@@ -93,7 +93,7 @@ func (q *reading) addSpendable(account crypto.Address, balances []Balance, asset
 
 // freezesApply reports whether the ledger enforces the issuer's freezes of an asset.
 func freezesApply(asset *store.AssetRecord) bool {
-	retired := asset.Status == ledger.AssetRetired || asset.Status == ledger.AssetRetiredAndPaused
+	retired := asset.Status.Retired()
 	return asset.Flags&ledger.FlagFreezable != 0 && !retired
 }
 

@@ -77,7 +77,7 @@ func (s *sponsoredScan) account(address crypto.Address, value []byte) error {
 
 func (s *sponsoredScan) asset(address crypto.Address, value []byte) error {
 	asset, err := ledger.DecodeAsset(value)
-	if err != nil || isRetired(asset) {
+	if err != nil || asset.Status.Retired() {
 		return err
 	}
 	issuer, err := readRecord(s.state, ledger.KeyAccount(asset.Issuer), ledger.DecodeAccount)
@@ -93,12 +93,8 @@ func (s *sponsoredScan) deposit(_ crypto.Address, value []byte) error {
 		return err
 	}
 	asset, err := readRecord(s.state, ledger.KeyAsset(deposit.Asset), ledger.DecodeAsset)
-	if !isRetired(asset) {
+	if !asset.Status.Retired() {
 		s.out.DepositAssets = append(s.out.DepositAssets, deposit.Asset)
 	}
 	return err
-}
-
-func isRetired(a ledger.Asset) bool {
-	return a.Status == ledger.AssetRetired || a.Status == ledger.AssetRetiredAndPaused
 }

@@ -174,7 +174,7 @@ func (r *Report) addStranded(old ledger.Reader) error {
 	}
 	err = audit.Scan(old, ledger.KeyDeposits(), ledger.DecodeDeposit, func(_ []byte, d ledger.Deposit) {
 		asset := assets[string(d.Asset[:])]
-		if m := gone[d.Member]; m != nil && asset.Status != ledger.AssetRetired && asset.Status != ledger.AssetRetiredAndPaused {
+		if m := gone[d.Member]; m != nil && !asset.Status.Retired() {
 			m.DepositAssets = append(m.DepositAssets, asset.Symbol)
 		}
 	})
