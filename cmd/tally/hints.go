@@ -60,8 +60,8 @@ var commandHints = map[string]string{
 	ledger.CodeAccountHasBalances.String():   "`tally account show` lists the balances",
 	ledger.CodeAccountHasHolds.String():      "`tally account show` counts the open holds, and `tally account history` lists them",
 	ledger.CodeRecipientNotApproved.String(): "the issuer must first approve the recipient with `tally asset approve`",
-	ledger.CodeRecipientFrozen.String():      "the issuer can lift the freeze with `tally asset unfreeze`",
-	ledger.CodeSourceFrozen.String():         "the issuer can lift the freeze with `tally asset unfreeze`",
+	ledger.CodeRecipientFrozen.String():      frozenHint,
+	ledger.CodeSourceFrozen.String():         frozenHint,
 	ledger.CodeBalanceFrozen.String():        "`tally account show` shows the frozen amount; the issuer can change it with `tally asset freeze-balance`",
 	ledger.CodeNotIssuerMember.String():      "`tally member list` shows the members' roles; to grant the issuer role, use `tally proposal create --set-roles`",
 	ledger.CodeTooManyProposals.String():     "withdraw a proposal with `tally proposal withdraw`, or wait until one ends; `tally proposal list` shows them",
@@ -100,6 +100,9 @@ var commandHints = map[string]string{
 	ledger.CodeLimitExceeded.String(): fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference "+
 		"and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }
+
+const frozenHint = "the issuer can lift the freeze with `tally asset unfreeze`; " +
+	"in a payment between banks, `tally asset holder` shows which bank's deposit asset has the freeze"
 
 const listAllowancesHint = "`tally allowance list` shows an account's allowances"
 

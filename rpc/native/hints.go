@@ -32,6 +32,8 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeRecoveryPending:   "ledger_getMember returns the pending recovery",
 	ledger.CodeGrowthLimit:       "ledger_getParams returns the limit; payments between existing balances still succeed",
 
+	ledger.CodeRecipientFrozen:  "ledger_getHolder shows the freeze; in a payment between banks, check the recipient in both banks' deposit assets",
+	ledger.CodeSourceFrozen:     "ledger_getHolder shows the freeze; in a payment between banks, check the payer in both banks' deposit assets",
 	ledger.CodeReserveIsDeposit: "use that asset's own reserve asset, which ledger_getDeposit returns",
 	ledger.CodeNotDeposit:       "ask the bank for the address of its deposit asset; ledger_getDeposit returns null for any other asset",
 	ledger.CodeBankCannotReceive: "nothing was paid, but the same bytes can be committed once that bank takes payments " +
