@@ -25,14 +25,15 @@ type nonceLedger struct {
 	*fakeNode
 	network *ledger.Network
 
-	lock   sync.Mutex // guards the fields below
-	spent  map[ledger.Nonce]*wire.Receipt
-	paid   int
-	refuse int // the number of upcoming transactions that will get a refused receipt
+	lock    sync.Mutex // guards the fields below
+	spent   map[ledger.Nonce]*wire.Receipt
+	paid    int
+	refuse  int         // the number of upcoming transactions that will get a refused receipt
+	refusal ledger.Code // the code of those receipts
 }
 
 func newNonceLedger(t *testing.T) *nonceLedger {
-	l := &nonceLedger{fakeNode: newFake(t, "net-a"), spent: map[ledger.Nonce]*wire.Receipt{}}
+	l := &nonceLedger{fakeNode: newFake(t, "net-a"), spent: map[ledger.Nonce]*wire.Receipt{}, refusal: ledger.CodeInsufficientBalance}
 	l.network = dial(t, l.fakeNode).network
 	l.returns("ledger_status", statusFrom(1))
 	l.returns(findPayment, wire.FoundPayment{Status: wire.PaymentNone})
@@ -62,7 +63,7 @@ func (l *nonceLedger) commit(params []json.RawMessage) (any, *fakeError) {
 	case r != nil && r.Hash != tx.Hash:
 		return nil, rejection(ledger.CodeNonceSpent)
 	case r == nil && l.refuse > 0:
-		l.spent[tx.Nonce] = receiptOf(tx, ledger.CodeInsufficientBalance)
+		l.spent[tx.Nonce] = receiptOf(tx, l.refusal)
 		l.refuse--
 	case r == nil:
 		l.spent[tx.Nonce] = receiptOf(tx, ledger.Applied)
@@ -333,6 +334,21 @@ func TestConcurrentRetriesOfAFailedPaymentSendOnlyOneTransaction(t *testing.T) {
 	if l.wantPayments(t, 1); loser.Hash != winner.Hash || l.count(sync_) != 2 {
 		t.Errorf("receipts %s and %s, after %d submissions", winner.Hash, loser.Hash, l.count(sync_))
 	}
+}
+
+func TestKeyPaysOnceAfterBlocksHaveRefusedToSettleIt(t *testing.T) {
+	l, p := newNonceLedger(t), newKeyedPayment(t)
+	l.refuse, l.refusal = 2, ledger.CodeBankCannotSettle
+	c := dial(t, l.fakeNode)
+	for range 2 {
+		if r, err := p.pay(t, c); wants(t, err, "bankCannotSettle").Outcome != wire.OutcomeFailed || r == nil {
+			t.Fatalf("%+v, %v", r, err)
+		}
+	}
+	if first, second := p.mustPay(t, c), p.mustPay(t, c); first.Hash != second.Hash {
+		t.Errorf("the receipts are %s and %s", first.Hash, second.Hash)
+	}
+	l.wantPayments(t, 1)
 }
 
 func TestPaySucceedsIfAConcurrentCallHasAlreadyPaid(t *testing.T) {
