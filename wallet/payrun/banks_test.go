@@ -152,3 +152,118 @@ func TestCheckNamesTheRowsWhoseBankCannotReceive(t *testing.T) {
 		t.Errorf("got %+v", check)
 	}
 }
+
+func TestRowsInTwoBanksAssetsAllSeeAnEarlierPayment(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(100)
+	mixed := func(references ...string) Plan {
+		p := o.planAcross(a, b, references...)
+		p.Rows[1].Asset = b.asset
+		return p
+	}
+	o.pay(o.planAcross(a, b, "INV-2", "", ""), Stop, map[Status]int{Paid: 3})
+
+	respelled := mixed("INV-3", "inv 02")
+	run, _ := o.review(respelled, Stop)
+	run.Close()
+	if got := run.Results[1]; got.Status != Duplicate || !strings.Contains(got.Reason, "another bank") {
+		t.Errorf("the row with another spelling is %+v", got)
+	}
+	if found, err := o.compare(respelled); err != nil || len(found) != 2 || found[0].Duplicate || !found[1].Duplicate {
+		t.Errorf("a draft resembles %+v, %v", found, err)
+	}
+	corrected := mixed("INV-3", "INV-2")
+	corrected.Rows[1].Amount = ledger.NewAmount(2)
+	o.wantReused(corrected, ReviewOptions{Period: time.Hour}, 1)
+
+	// After a resumption, the two payments that have been skipped must not account for the third row too.
+	wages := mixed("", "", "")
+	o.send = loseRequest
+	o.pay(wages, Skip, map[Status]int{Skipped: 2, Unknown: 1})
+	o.send = nil
+	o.pay(wages, Skip, map[Status]int{Skipped: 2, Paid: 1})
+	o.wantCredited(b, 4)
+
+	o.age()
+	o.wantReused(respelled, ReviewOptions{Period: time.Hour}, 1)
+}
+
+func (o *office) compare(p Plan) ([]Resemblance, error) {
+	return Compare(o.t.Context(), o, &ledger.Body{Sender: p.Payer, Op: p.Transfer(p.AllRows())},
+		CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true }})
+}
+
+func TestBillIsRepeatedInAnotherBanksAssetButNotInTheReserveAsset(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(100)
+	p := o.planAcross(a, b, "INV-1", "INV-1", "INV-1")
+	p.Rows[1].Asset, p.Rows[2].Asset = usd, b.asset
+	if found, err := o.compare(p); err != nil || len(found) != 1 || found[0].Leg != 2 || !found[0].Duplicate {
+		t.Errorf("a draft resembles %+v, %v", found, err)
+	}
+}
+
+func TestRestOfARunCanBePaidFromAnotherBank(t *testing.T) {
+	o := newOffice(t)
+	a, b, c := o.newBank(1), o.newBank(100), o.newBank(1)
+	items := o.planAcross(a, c, "INV-1", "INV-1")
+	items.Rows[1].Amount = ledger.NewAmount(2)
+	o.send = func(ctx context.Context, tx *ledger.Tx) (*wire.Receipt, error) {
+		if legsOf(&tx.Body)[0].Amount == items.Rows[0].Amount {
+			return devnetNode.ResumePayment(ctx, tx.Raw)
+		}
+		return refuseInBlock(tx)
+	}
+	o.pay(items, Stop, map[Status]int{Paid: 1, Failed: 1})
+
+	o.send = nil
+	rest := o.planAcross(b, c, "INV-1")
+	rest.Rows[0].Amount = items.Rows[1].Amount
+	o.pay(rest, Stop, map[Status]int{Paid: 1})
+	o.wantCredited(c, 3)
+	run, _ := o.review(items, Stop)
+	run.Close()
+	if run.Resumed {
+		t.Errorf("the original file resumes the completed run: %v", run.Count())
+	}
+}
+
+// refuseInBlock answers like a node that admitted a transaction before other payments used up the bank's reserve.
+func refuseInBlock(tx *ledger.Tx) (*wire.Receipt, error) {
+	code := ledger.CodeBankCannotSettle
+	return &wire.Receipt{Hash: tx.Hash, Code: uint32(code)},
+		&client.Error{Name: code.String(), LedgerCode: code, Message: code.Info().Meaning, Outcome: wire.OutcomeFailed}
+}
+
+func TestRunStopsWhenABlockRefusesToSettleAndResumes(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(1)
+	plan := o.planAcross(a, b, numbered(30)...)
+	o.send = func(_ context.Context, tx *ledger.Tx) (*wire.Receipt, error) { return refuseInBlock(tx) }
+	run, _ := o.review(plan, Stop)
+	stopped := run.Pay(t.Context(), o.options())
+	run.Close()
+	count := run.Count()
+	if row, is := errors.AsType[*RowError](stopped); !is || row.Code != ledger.CodeBankCannotSettle || count[Failed] == 0 || count[Unsent] == 0 {
+		t.Fatalf("the run stopped with %v, and its rows are %v", stopped, count)
+	}
+	o.send = nil
+	o.pay(plan, Stop, map[Status]int{Paid: 30})
+	o.wantCredited(b, 30)
+}
+
+func TestCheckNamesTheRowsWhoseBankHasFrozenThePayer(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(1)
+	plan := o.planAcross(a, a, "INV-1", "INV-2", "INV-3")
+	plan.Rows[1].To = b.customer.Address()
+	apply(&ledger.FreezeHolder{Asset: b.asset.Address, Account: plan.Payer}, b.issuer)
+	check := must(CheckRows(t.Context(), o, plan, plan.AllRows(), func(string) {}))
+	if len(check.Problems) > 0 || len(check.BadRows) != 1 || !strings.Contains(check.BadRows[1], "recipient's bank has frozen the payer") {
+		t.Errorf("got %+v", check)
+	}
+	apply(&ledger.FreezeHolder{Asset: a.asset.Address, Account: plan.Payer}, a.issuer)
+	if check = must(CheckRows(t.Context(), o, plan, plan.AllRows(), func(string) {})); len(check.Problems) != 1 || len(check.BadRows) > 0 {
+		t.Errorf("after a freeze by the payer's bank, got %+v", check)
+	}
+}

@@ -160,6 +160,10 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 		c.progress(fmt.Sprintf("Checking the payees of %s; %d remaining.", asset.Symbol, len(legs)))
 		size = min(size, len(legs))
 		code, reason, err := c.simulate(ctx, legs[:size])
+		byPayeesBank := false
+		if err == nil && size == 1 && code == ledger.CodeSourceFrozen {
+			byPayeesBank, reason, err = c.frozenByPayeesBank(ctx, asset.Address)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -167,7 +171,7 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 			legs, size = legs[size:], min(2*size, maxProbe)
 		case size > 1 && code != ledger.CodeGrowthLimit: // smaller groups could each fit, although the run does not
 			size /= 2
-		case concernsPayee(code):
+		case concernsPayee(code) || byPayeesBank:
 			c.rejected[legs[0]] = fmt.Sprintf("%s cannot receive %s: %s", legs[0].To, asset.Symbol, reason)
 			legs = legs[1:]
 		case code == ledger.CodeInsufficientBalance || code == ledger.CodeBalanceFrozen:
@@ -178,6 +182,19 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 		}
 	}
 	return nil
+}
+
+// frozenByPayeesBank reports whether the code sourceFrozen can concern only one row, and gives that row's reason. In a
+// deposit asset, the ledger returns the code for a freeze by either bank.
+func (c *checker) frozenByPayeesBank(ctx context.Context, asset crypto.Address) (possible bool, reason string, err error) {
+	if reserveAsset, err := reserveAssetOf(ctx, c.node, asset); err != nil || reserveAsset.IsZero() {
+		return false, "", err
+	}
+	holder, err := c.node.Holder(ctx, asset, c.Payer)
+	if client.IsNotPermitted(err) { // see Review.SpenderOnly
+		return true, "the payer's bank or the recipient's bank has frozen the payer", nil
+	}
+	return err == nil && !holder.Frozen, "the recipient's bank has frozen the payer", err
 }
 
 func concernsPayee(code ledger.Code) bool {

@@ -65,10 +65,11 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		knownBodies[d.ID] = true
 	}
 	plans := slices.DeleteFunc(plansOf(body, describe.Outflows(body.Op), o.Accounts), func(p *payerPlan) bool { return !o.Checks(p.Payer) })
+	failure = resolveParts(ctx, node, plans)
 	searches := make([][]*search, len(plans))
 	for i, p := range plans {
 		for _, payer := range p.payers {
-			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows}, node: node}
+			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows, assets: p.assets}, node: node}
 			review := &Review{Since: time.Now().Add(-o.Period)}
 			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
 			s.compared, s.knownBodies = &id, knownBodies
@@ -106,11 +107,10 @@ func (s *search) addOlderDraft(ctx context.Context, older referenceIndex, part d
 		return nil
 	}
 	for _, leg := range part.legs {
-		c := &candidate{payment{Leg: leg}, part.origin}
 		if failure == nil {
-			c.Leg, failure = s.inRowAsset(ctx, leg)
+			failure = s.assets.resolve(ctx, s.node, leg)
 		}
-		c.otherBank = c.Asset != leg.Asset
+		c := &candidate{s.assets.payment(leg), part.origin}
 		if s.references().find(c.payment, anyAmount) != nil {
 			c.From, c.payer = payer, s.Payer
 			older.add(c)
@@ -135,6 +135,19 @@ func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
 		}
 	}
 	return duplicates, suspects
+}
+
+// resolveParts gives the parts of a transaction one assetMap, even after an error.
+func resolveParts(ctx context.Context, node Node, parts []*payerPlan) error {
+	var all Plan
+	for _, p := range parts {
+		all.Rows = append(all.Rows, p.Rows...)
+	}
+	assets, err := resolveAssets(ctx, node, all)
+	for _, p := range parts {
+		p.assets = assets
+	}
+	return err
 }
 
 // payerPlan is one payer's part of a transaction.

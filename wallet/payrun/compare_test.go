@@ -81,6 +81,8 @@ type unreachable struct{ Node }
 
 func (unreachable) Network() *ledger.Network { return &ledger.Network{ID: "test", ChainID: 1} }
 
+func (unreachable) Asset(context.Context, string) (*wire.Asset, error) { return nil, errLost }
+
 func (unreachable) Status(context.Context) (*wire.Status, error) {
 	return nil, context.DeadlineExceeded
 }

@@ -46,9 +46,6 @@ type search struct {
 	withoutReference, identical func() map[ledger.Leg]bool
 	// references has the rows, and is also built on first use.
 	references func() referenceIndex
-	// assets are those of the plan, in order. reserveAssets caches the results of reserveAsset.
-	assets        []crypto.Address
-	reserveAssets map[crypto.Address]crypto.Address
 
 	journals   []journalFile
 	runs       []*otherRun
@@ -76,10 +73,7 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 	s := &search{Run: r, options: o, status: status, review: review, rows: len(rows),
 		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
 		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
-		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}, reserveAssets: map[crypto.Address]crypto.Address{}}
-	for _, total := range r.Totals(r.AllRows()) {
-		s.assets = append(s.assets, total.Asset.Address)
-	}
+		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
 	s.references = sync.OnceValue(func() referenceIndex {
 		index := make(referenceIndex, len(rows))
 		for _, row := range rows {
@@ -92,15 +86,18 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 			s.own[*result.Hash] = true
 		}
 	}
-	for _, leg := range r.skipped {
-		s.counted[leg]++
-	}
 	return s
 }
 
 // run reads the journals first, because only they have invoice texts. It reads the history last, so that a transaction
 // that is committed during the search is not missed.
 func (s *search) run(ctx context.Context) error {
+	for _, skipped := range s.skipped {
+		if err := s.assets.resolve(ctx, s.node, skipped.leg); err != nil {
+			return err
+		}
+		s.counted[txLeg{skipped.hash, s.assets.canonical(skipped.leg)}]++
+	}
 	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
@@ -146,11 +143,10 @@ func (s *search) resembles(leg ledger.Leg) bool {
 // add considers payments of one transaction. After an error, it still considers the others in their own assets.
 func (s *search) add(ctx context.Context, o origin, reported map[txLeg]int, payments []payment) (err error) {
 	for _, p := range payments {
-		paidIn := p.Asset
 		if err == nil {
-			p.Leg, err = s.inRowAsset(ctx, p.Leg)
+			err = s.assets.resolve(ctx, s.node, p.Leg)
 		}
-		o.otherBank = p.Asset != paidIn
+		p.Leg = s.assets.canonical(p.Leg)
 		s.addPayment(o, reported, p)
 	}
 	return err
@@ -222,6 +218,8 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	var failure error // of the node, so it must not be reported as the journal's
 	read, err := readJournal(run.path, run.network, func(c *contents, e *entry, a *attempt) error {
 		switch s.classify(run, &c.header); {
+		case e.Status == Unknown: // even if it has failed, its assets are needed to recognise the header's digests
+			failure = s.assets.resolve(ctx, s.node, legsOf(&a.tx.Body)...)
 		case e.Status == Paid:
 			failure = s.add(ctx, s.originOf(run, e), reported, c.payments(e.Rows, legsOf(&a.tx.Body)...))
 		case e.Status == Skipped && e.Leg != nil:
@@ -278,11 +276,10 @@ func (s *search) addUnresolved(ctx context.Context, run *otherRun, tx *ledger.Tx
 		return err
 	case run.old && !run.countsAtAnyAge() && beyondHistory(o, err):
 		for _, p := range payments {
-			leg, err := s.inRowAsset(ctx, p.Leg)
-			if err != nil {
+			if err := s.assets.resolve(ctx, s.node, p.Leg); err != nil {
 				return err
 			}
-			run.overlaps = run.overlaps || s.identical()[normal(leg)]
+			run.overlaps = run.overlaps || s.identical()[normal(s.assets.canonical(p.Leg))]
 		}
 	case err != nil || o.Outcome == wire.OutcomeUnknown:
 		if tx.Raw == nil && tx.Sender == s.Sender() && !beyondHistory(o, err) {
@@ -350,7 +347,8 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 // one of those differs.
 func (s *search) readDebits(ctx context.Context) error {
 	since := ledger.UnixTime(max(s.review.Since.Unix(), 0))
-	for _, asset := range s.assets {
+	for _, total := range s.Totals(s.AllRows()) {
+		asset := total.Asset.Address
 		payees := s.payeesOf(asset)
 		read := func(page wire.Page) (*wire.HistoryPage, error) {
 			return s.node.DebitsTo(ctx, s.Payer, asset, payees, since, page)

@@ -182,7 +182,10 @@ func (r *Run) completes(other *otherRun) (bool, error) {
 	}
 	hadRemaining := len(remaining) > 0
 	for row := range r.Rows {
-		remaining[legDigest(r.leg(row))]--
+		digests := r.assets.digests(r.leg(row))
+		if i := slices.IndexFunc(digests, func(d string) bool { return remaining[d] > 0 }); i >= 0 {
+			remaining[digests[i]]--
+		}
 	}
 	maps.DeleteFunc(remaining, func(_ string, count int) bool { return count <= 0 })
 	return hadRemaining && len(remaining) == 0, nil

@@ -80,7 +80,7 @@ func (h *header) payments(rows []int, legs ...ledger.Leg) []payment {
 		if rows != nil {
 			row = rows[i]
 		}
-		payments[i] = payment{leg, h.Message, h.invoice(row)}
+		payments[i] = payment{leg, leg.Asset, h.Message, h.invoice(row)}
 	}
 	return payments
 }

@@ -41,7 +41,7 @@ func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time)
 		return o, nil
 	}
 	for _, row := range rows {
-		key := searchKey(s.leg(row))
+		key := searchKey(s.payment(row).Leg)
 		o.waiting[key] = append(o.waiting[key], row)
 		o.want(row, 1)
 	}
@@ -152,21 +152,13 @@ func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, s
 
 // addUndated adds the given legs of a transaction whose outcome the node cannot tell.
 func (o *olderSearch) addUndated(ctx context.Context, started time.Time, body *ledger.Body, legs []ledger.Leg) error {
-	ofThisFile := false
-	for _, signed := range referenced(body) {
-		leg, err := o.inRowAsset(ctx, signed)
-		if err != nil {
-			return err
-		}
-		ofThisFile = ofThisFile || o.identical()[normal(leg)]
+	if err := o.assets.resolve(ctx, o.node, legsOf(body)...); err != nil {
+		return err
 	}
-	for _, signed := range legs {
-		leg, err := o.inRowAsset(ctx, signed)
-		if err != nil {
-			return err
-		}
+	ofThisFile := slices.ContainsFunc(referenced(body), func(leg ledger.Leg) bool { return o.identical()[normal(o.assets.canonical(leg))] })
+	for _, leg := range legs {
 		if hasReference(leg) || ofThisFile {
-			o.collect(&candidate{payment{Leg: leg}, origin{undated: true, started: started, otherBank: leg != signed}})
+			o.collect(&candidate{o.assets.payment(leg), origin{undated: true, started: started}})
 		}
 	}
 	return nil
@@ -181,14 +173,14 @@ func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypt
 		if !o.wants(paid) {
 			continue
 		}
-		leg, err := o.inRowAsset(ctx, paid)
-		if err != nil {
+		if err := o.assets.resolve(ctx, o.node, paid); err != nil {
 			return err
 		}
+		leg := o.assets.canonical(paid)
 		if o.counted[txLeg{hash, normal(leg)}] > 0 {
 			continue
 		}
-		o.collect(&candidate{payment{Leg: leg}, origin{hash: &hash, time: blockTime, started: started, otherBank: leg != paid}})
+		o.collect(&candidate{o.assets.payment(paid), origin{hash: &hash, time: blockTime, started: started}})
 		key := searchKey(leg)
 		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
 		// not, because 1-12 and 11-2 have one.

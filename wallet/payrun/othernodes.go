@@ -70,7 +70,7 @@ func repeatOn(node Node, searches []*search) (others []*otherSearch) {
 			o := &otherSearch{search: *s, original: s}
 			o.Run, o.review = &Run{Plan: s.Plan, node: node}, new(*s.review)
 			o.counted, o.candidates, o.options.Progress = map[txLeg]int{}, nil, func(string) {}
-			o.reserveAssets = maps.Clone(s.reserveAssets)
+			o.assets = maps.Clone(s.assets)
 			others = append(others, o)
 		}
 	}

@@ -14,12 +14,22 @@ import (
 
 // payment is what the duplicate check knows of a row or of an earlier payment.
 type payment struct {
-	ledger.Leg
+	ledger.Leg  // in its canonical asset
+	signedAsset crypto.Address
 	// message and invoice are the digests of a pain.001 message ID and of the invoice text. They are empty if unknown.
 	message, invoice string
 }
 
-func (p Plan) payment(row int) payment { return payment{p.leg(row), p.Message, p.Rows[row].Invoice} }
+func (p Plan) payment(row int) payment {
+	leg := p.leg(row)
+	return payment{p.assets.canonical(leg), leg.Asset, p.Message, p.Rows[row].Invoice}
+}
+
+// signed returns the leg that the payer has signed.
+func (p payment) signed() ledger.Leg {
+	p.Asset = p.signedAsset
+	return p.Leg
+}
 
 // withReference returns the payee, asset and amount of a payment, with another reference.
 func (p payment) withReference(reference string) ledger.Leg {
@@ -45,7 +55,6 @@ type origin struct {
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
 	started    time.Time      // of the journal in which an olderSearch found the payment
-	otherBank  bool           // the payment was in another deposit asset than the candidate's leg; see inRowAsset
 }
 
 func (o origin) pending() bool { return o.time == 0 }
@@ -54,13 +63,6 @@ func (o origin) unfinished() bool { return o.run != nil && o.run.state == unfini
 
 // String completes a sentence whose subject is the payment.
 func (o origin) String() string {
-	if o.otherBank {
-		return o.when() + ", in another bank's deposit asset"
-	}
-	return o.when()
-}
-
-func (o origin) when() string {
 	switch {
 	case o.undated:
 		return "may have been made before the duplicate period"
@@ -118,6 +120,10 @@ func (m match) describe(row payment) string {
 	if m.Reference != "" {
 		reference = "the reference " + safetext.Quote(m.Reference)
 	}
+	when := m.origin.String()
+	if m.signedAsset != row.signedAsset {
+		when += ", in another bank's deposit asset"
+	}
 	suspect := "possible duplicate: a payment"
 	if m.reused {
 		suspect = "reused reference: a payment"
@@ -127,25 +133,25 @@ func (m match) describe(row payment) string {
 	}
 	switch {
 	case m.evidence == beforePeriod && !hasReference(m.Leg) && m.undated:
-		return "an equal payment " + m.origin.String()
+		return "an equal payment " + when
 	case m.evidence == beforePeriod && !hasReference(m.Leg):
-		return "an equal payment " + m.origin.String() + ", before the duplicate period"
+		return "an equal payment " + when + ", before the duplicate period"
 	case m.evidence == beforePeriod && m.undated:
-		return "reused reference: an equal payment with " + reference + " " + m.origin.String()
+		return "reused reference: an equal payment with " + reference + " " + when
 	case m.evidence == beforePeriod:
-		return "reused reference: an equal payment with " + reference + " " + m.origin.String() + ", before the duplicate period"
+		return "reused reference: an equal payment with " + reference + " " + when + ", before the duplicate period"
 	case m.evidence == sameInvoice:
-		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + m.origin.String()
+		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + when
 	case m.evidence == otherInvoice:
-		return "conflict: a payment with " + reference + " but another invoice text " + m.origin.String()
+		return "conflict: a payment with " + reference + " but another invoice text " + when
 	case m.evidence == otherAmount:
-		return suspect + " with the same payee and " + reference + ", but another amount, " + m.origin.String()
+		return suspect + " with the same payee and " + reference + ", but another amount, " + when
 	case m.evidence == sameAmount:
-		return suspect + " with the same payee and amount, and " + reference + ", " + m.origin.String()
+		return suspect + " with the same payee and amount, and " + reference + ", " + when
 	case !wire.SameReference(m.Reference, row.Reference):
-		return "a payment with the similar reference " + safetext.Quote(m.Reference) + " " + m.origin.String()
+		return "a payment with the similar reference " + safetext.Quote(m.Reference) + " " + when
 	}
-	return "an identical payment " + m.origin.String()
+	return "an identical payment " + when
 }
 
 // pairing matches rows with earlier payments.
@@ -174,8 +180,10 @@ func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[in
 		expectsPaidRows := on == Skip || on == Continue || c.unfinished()
 		return c.Reference != "" || expectsPaidRows
 	})
-	p.pass(sameInvoice, func(p payment) payment { return payment{p.withReference(""), p.message, p.invoice} },
-		func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })
+	byInvoiceText := func(p payment) payment {
+		return payment{Leg: p.withReference(""), message: p.message, invoice: p.invoice}
+	}
+	p.pass(sameInvoice, byInvoiceText, func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })
 	p.suspect(rows)
 	return p.matches
 }

@@ -32,7 +32,7 @@ func (r RepeatedRow) Problem(rows []payfile.Row) csvfile.Problem {
 func (p Plan) RepeatedRows() (repeated []RepeatedRow) {
 	first := map[referenceKey]int{}
 	for _, row := range p.similarRows() {
-		own, equal := referenceKeys(p.leg(row))
+		own, equal := referenceKeys(p.payment(row).Leg)
 		for _, k := range equal {
 			if earlier, found := first[k]; found {
 				repeated = append(repeated, RepeatedRow{row, earlier})

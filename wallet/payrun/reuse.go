@@ -103,7 +103,7 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	interrupted := s.rowsOfUnfinishedRuns()
 	var continued, others []int
 	for _, row := range rows {
-		if len(interrupted) > 0 && interrupted[legDigest(s.leg(row))] {
+		if len(interrupted) > 0 && slices.ContainsFunc(s.assets.digests(s.leg(row)), func(d string) bool { return interrupted[d] }) {
 			continued = append(continued, row)
 		} else {
 			others = append(others, row)
@@ -138,7 +138,7 @@ func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time
 	}
 	matchBeforePeriod(s.Plan, rows, older.found, matches)
 	for _, row := range rows {
-		if c := older.equal[searchKey(s.leg(row))]; c != nil {
+		if c := older.equal[searchKey(s.payment(row).Leg)]; c != nil {
 			matches[row] = match{candidate: c, evidence: beforePeriod, reused: true}
 		}
 	}

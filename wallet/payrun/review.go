@@ -293,6 +293,10 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	for _, a := range r.unresolved {
 		rows = append(rows, a.rows...)
 	}
+	var err error
+	if r.assets, err = resolveAssets(ctx, r.node, r.Plan); err != nil {
+		return err
+	}
 	s := newSearch(r, rows, o, status, review)
 	if err := s.run(ctx); err != nil {
 		return err
@@ -336,7 +340,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 				review.Conflicts = append(review.Conflicts, Conflict{row, m.evidence == sameInvoice, m.pending()})
 			}
 		case action == Skip && !signed && !m.pending():
-			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: &m.Leg, Reason: reason})
+			r.record(&entry{Status: Skipped, Rows: []int{row}, Hash: *m.hash, Time: m.time, Leg: new(m.signed()), Reason: reason})
 		case action == Skip && r.Atomic && m.nonce != nil:
 			return fmt.Errorf("line %d: %w", r.Rows[row].Line, &DraftError{review.Drafts, review.Replacing})
 		case action == Skip && r.Atomic:

@@ -67,6 +67,8 @@ type Plan struct {
 	Message string // the digest of the file's message ID; may be empty
 	Memo    string // of every transaction
 	Atomic  bool   // one transaction for all rows, instead of one for each
+
+	assets assetMap // set by the duplicate check
 }
 
 // Sender returns the account that signs the transactions and whose nonces they use.
