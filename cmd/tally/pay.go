@@ -168,7 +168,9 @@ func (p *payCommand) execute(ctx context.Context) error {
 	plan.Message = p.file.Message
 	plan.Memo = p.flags.memo
 	plan.Atomic = p.flags.atomic
-	p.repeated = plan.RepeatedRows()
+	if p.repeated, err = plan.RepeatedRows(ctx, p.node); err != nil {
+		return err
+	}
 	if err := p.checkControls(ctx, plan); err != nil {
 		return err
 	}

@@ -61,7 +61,9 @@ func (s *Service) readSpender(ctx context.Context, d draft, receipt *wire.Receip
 		return nil, reject(http.StatusConflict, "the node does not show all of transaction %s", receipt.Hash)
 	}
 	sp.body, sp.Cancelled = &tx.Tx, isCancellation(&tx.Tx)
-	sp.replaced = compareBodies(&d.File.Body, sp.body)
+	if sp.replaced, err = s.compareBodies(ctx, &d.File.Body, sp.body); err != nil {
+		return nil, err
+	}
 	// Two drafts that were open together share a nonce on purpose, whatever they pay.
 	rivals := unknown == nil && (d.Finished.IsZero() || other.Created.Before(d.Finished))
 	switch {
@@ -82,15 +84,17 @@ func isCancellation(body *ledger.Body) bool {
 }
 
 // compareBodies says how far an applied transaction did the work of a draft.
-func compareBodies(drafted, applied *ledger.Body) replacement {
+func (s *Service) compareBodies(ctx context.Context, drafted, applied *ledger.Body) (replacement, error) {
 	legs, kind := describe.Legs(drafted.Op), drafted.Op.Kind()
-	switch duplicates, suspects := payrun.Overlap(drafted, applied); {
+	switch duplicates, suspects, err := payrun.Overlap(ctx, s.Node, drafted, applied); {
+	case err != nil:
+		return "", err
 	case reflect.DeepEqual(drafted.Op, applied.Op), duplicates > 0 && duplicates == len(legs) && kind != ledger.KindSettle:
-		return samePayment
+		return samePayment, nil
 	case duplicates+suspects > 0, kind == applied.Op.Kind() && kind != ledger.KindTransfer:
-		return similarPayment
+		return similarPayment, nil
 	}
-	return ""
+	return "", nil
 }
 
 // explainFailure returns the other transaction that spent the nonce of a failed draft, or nil if there is none. Even

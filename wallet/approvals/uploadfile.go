@@ -89,7 +89,11 @@ func (p *page) readUpload() (*paymentFile, error) {
 	plan := payrun.Plan{Payer: o.Payer, Rows: file.Rows, Message: file.Message, Atomic: true}
 	problems := file.Problems
 	if len(totals) == 0 {
-		for _, r := range plan.RepeatedRows() {
+		repeated, err := plan.RepeatedRows(ctx, p.Node)
+		if err != nil {
+			return nil, unreadable(err)
+		}
+		for _, r := range repeated {
 			problem := r.Problem(plan.Rows)
 			problem.Cause += "; if every repeated row is due, enter the total from your books in --expect-total"
 			problems = append(problems, problem)

@@ -198,8 +198,20 @@ func TestBillIsRepeatedInAnotherBanksAssetButNotInTheReserveAsset(t *testing.T) 
 	a, b := o.newBank(100), o.newBank(100)
 	p := o.planAcross(a, b, "INV-1", "INV-1", "INV-1")
 	p.Rows[1].Asset, p.Rows[2].Asset = usd, b.asset
+	if got := must(p.RepeatedRows(t.Context(), o)); len(got) != 1 || got[0] != (RepeatedRow{Row: 2, Earlier: 0}) {
+		t.Errorf("the repeated rows are %v", got)
+	}
 	if found, err := o.compare(p); err != nil || len(found) != 1 || found[0].Leg != 2 || !found[0].Duplicate {
 		t.Errorf("a draft resembles %+v, %v", found, err)
+	}
+	bodyOf := func(row int) *ledger.Body { return &ledger.Body{Op: p.Transfer([]int{row})} }
+	for row, want := range []int{1, 0, 1} {
+		if duplicates, _, err := Overlap(t.Context(), o, bodyOf(0), bodyOf(row)); err != nil || duplicates != want {
+			t.Errorf("row %d overlaps in %d legs, want %d: %v", row, duplicates, want, err)
+		}
+	}
+	if _, err := p.RepeatedRows(t.Context(), withoutDeposits{o}); !errors.Is(err, errLost) {
+		t.Errorf("without the reserve assets, RepeatedRows returns %v", err)
 	}
 }
 

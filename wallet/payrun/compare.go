@@ -120,12 +120,20 @@ func (s *search) addOlderDraft(ctx context.Context, older referenceIndex, part d
 }
 
 // Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.
-func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
+func Overlap(ctx context.Context, node Node, body, other *ledger.Body) (duplicates, suspects int, err error) {
+	plans := plansOf(body, legsOf(body), nil)
+	if err := resolveParts(ctx, node, plans); err != nil || len(plans) == 0 {
+		return 0, 0, err
+	}
+	assets := plans[0].assets
+	if err := assets.resolve(ctx, node, legsOf(other)...); err != nil {
+		return 0, 0, err
+	}
 	var candidates []*candidate
 	for _, leg := range legsOf(other) {
-		candidates = append(candidates, &candidate{payment: payment{Leg: leg}})
+		candidates = append(candidates, &candidate{payment: assets.payment(leg)})
 	}
-	for _, p := range plansOf(body, legsOf(body), nil) {
+	for _, p := range plans {
 		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
 			if m.evidence == sameReference {
 				duplicates++
@@ -134,7 +142,7 @@ func Overlap(body, other *ledger.Body) (duplicates, suspects int) {
 			}
 		}
 	}
-	return duplicates, suspects
+	return duplicates, suspects, nil
 }
 
 // resolveParts gives the parts of a transaction one assetMap, even after an error.
@@ -205,7 +213,7 @@ func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, 
 		}
 		byRow[row] = r
 	}
-	for _, repeated := range p.RepeatedRows() {
+	for _, repeated := range p.repeatedRows() {
 		if !byRow[repeated.Row].Duplicate {
 			reason := fmt.Sprintf("row %d has the same payee, amount and reference", describe.RowOfLeg(p.op, p.legs[repeated.Earlier]))
 			byRow[repeated.Row] = Resemblance{Leg: p.legs[repeated.Row], Duplicate: true, Reason: reason}

@@ -39,8 +39,9 @@ func TestDuplicatesAreFoundInDraftsInHistoryAndWithinOneTransfer(t *testing.T) {
 			}
 		}
 	}
-	if duplicates, suspects := Overlap(bodyOf("INV-1", "INV-2"), bodyOf("INV-1", "INV-9")); duplicates != 1 || suspects != 1 {
-		t.Errorf("got %d duplicates and %d suspects, want 1 of each", duplicates, suspects)
+	duplicates, suspects, err := Overlap(t.Context(), o, bodyOf("INV-1", "INV-2"), bodyOf("INV-1", "INV-9"))
+	if err != nil || duplicates != 1 || suspects != 1 {
+		t.Errorf("got %d duplicates and %d suspects, want 1 of each: %v", duplicates, suspects, err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"context"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -28,8 +29,15 @@ func (r RepeatedRow) Problem(rows []payfile.Row) csvfile.Problem {
 }
 
 // RepeatedRows returns the repeated rows in order. Invoice texts are ignored, because an export can list a bill once for
-// each of its line items.
-func (p Plan) RepeatedRows() (repeated []RepeatedRow) {
+// each of its line items. Deposit assets with the same reserve asset count as one.
+func (p Plan) RepeatedRows(ctx context.Context, node Node) (repeated []RepeatedRow, err error) {
+	if p.assets, err = resolveAssets(ctx, node, p); err != nil {
+		return nil, err
+	}
+	return p.repeatedRows(), nil
+}
+
+func (p Plan) repeatedRows() (repeated []RepeatedRow) {
 	first := map[referenceKey]int{}
 	for _, row := range p.similarRows() {
 		own, equal := referenceKeys(p.payment(row).Leg)

@@ -160,7 +160,7 @@ func TestRepeatedRowsAreDetectedRegardlessOfInvoiceText(t *testing.T) {
 		want := slices.DeleteFunc(plan.AllRows(), func(row int) bool {
 			return !slices.ContainsFunc(plan.AllRows()[:row], func(earlier int) bool { return equal(row, earlier) })
 		})
-		got := plan.RepeatedRows()
+		got := plan.repeatedRows()
 		if !slices.EqualFunc(got, want, func(r RepeatedRow, row int) bool { return r.Row == row && r.Earlier < row && equal(row, r.Earlier) }) {
 			t.Fatalf("the repeated rows are %v, want %v", got, want)
 		}
