@@ -316,48 +316,6 @@ test("a draft that hands over the account has a warning, and is withdrawn and ca
   await reaches(clerk, "cancelled");
 });
 
-test("a director's vote passes a proposal", async () => {
-  await team.tally("key", "import", "--light", path.join(team.devnet.dir, "node1", "keys", "admin.key"));
-  await team.tally("proposal", "create", "--resolution", "Adopt the rulebook", "--from", otherAdmin.address, "--yes");
-  assert.equal((await rpc("ledger_getProposal", 1)).status, "open");
-  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
-  await director.open("/proposals");
-  await audit(director, "proposals");
-  await director.press("Vote yes");
-  const draft = director.page.url();
-  await director.open("/proposals");
-  assert.equal(await director.page.getByRole("button", { name: /^Vote/ }).count(), 0, "the opposite vote can be drafted");
-  await audit(director, "drafted");
-  await director.press(/^Draft \w+$/, "link");
-  assert.equal(director.page.url(), draft);
-  await shows(director, "Adopt the rulebook");
-  await audit(director, "vote");
-  await director.press(signButton);
-  await reaches(director, "applied");
-  assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
-});
-
-test("a vote's page has the command line's warnings", async () => {
-  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--from", otherAdmin.address, "--yes");
-  const [director] = phones;
-  await director.open("/proposals");
-  await director.press("Vote yes");
-  assert.match(await director.page.locator("#effects").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
-  assert.equal(await director.page.getByRole("checkbox").count(), 0);
-  await audit(director, "effects");
-});
-
-test("a director must accept the harm that a vote would now do", async () => {
-  await team.tally("asset", "create", "--symbol", "EUR", "--name", "Euro", "--decimals", "2", "--from", otherAdmin.address, "--yes");
-  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
-  await director.open(phones[0].page.url()); // the vote to remove that asset's issuer
-  assert.match(await director.page.locator("#sign").innerText(), /asset EUR.*I accept that the transaction could leave customers and assets/s);
-  await audit(director, "harm");
-  await director.page.getByRole("checkbox").check();
-  await director.press(signButton);
-  await reaches(director, "applied");
-});
-
 test("a clerk uploads a file, which is approved and paid once", async () => {
   const before = await balance();
   const clerk = await team.newUser(team.clerkKey, undefined, phone);
@@ -424,4 +382,46 @@ test("a clerk replaces a key", async () => {
   assert.match(await phones[1].page.locator("#keychange").innerText(), /Our membership.*Added.*Approver C.*Removed.*Kept.*Kept/s);
   const keys = await team.tally("account", "keys", "show", treasury.address);
   assert.ok(keys.includes(admin.address) && !keys.includes(approvers[2].address), keys);
+});
+
+test("a director's vote passes a proposal", async () => {
+  await team.tally("key", "import", "--light", path.join(team.devnet.dir, "node1", "keys", "admin.key"));
+  await team.tally("proposal", "create", "--resolution", "Adopt the rulebook", "--from", otherAdmin.address, "--yes");
+  assert.equal((await rpc("ledger_getProposal", 1)).status, "open");
+  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
+  await director.open("/proposals");
+  await audit(director, "proposals");
+  await director.press("Vote yes");
+  const draft = director.page.url();
+  await director.open("/proposals");
+  assert.equal(await director.page.getByRole("button", { name: /^Vote/ }).count(), 0, "the opposite vote can be drafted");
+  await audit(director, "drafted");
+  await director.press(/^Draft \w+$/, "link");
+  assert.equal(director.page.url(), draft);
+  await shows(director, "Adopt the rulebook");
+  await audit(director, "vote");
+  await director.press(signButton);
+  await reaches(director, "applied");
+  assert.equal((await rpc("ledger_getProposal", 1)).status, "executed");
+});
+
+test("a vote's page has the command line's warnings", async () => {
+  await team.tally("proposal", "create", "--remove", otherAdmin.address, "--from", otherAdmin.address, "--yes");
+  const [director] = phones;
+  await director.open("/proposals");
+  await director.press("Vote yes");
+  assert.match(await director.page.locator("#effects").innerText(), new RegExp(`of ${otherAdmin.address} strands`));
+  assert.equal(await director.page.getByRole("checkbox").count(), 0);
+  await audit(director, "effects");
+});
+
+test("a director must accept the harm that a vote would now do", async () => {
+  await team.tally("asset", "create", "--symbol", "EUR", "--name", "Euro", "--decimals", "2", "--from", otherAdmin.address, "--yes");
+  const director = await team.newUser(team.approverKey, admin, { ...phone, colorScheme: "dark" });
+  await director.open(phones[0].page.url()); // the vote to remove that asset's issuer
+  assert.match(await director.page.locator("#sign").innerText(), /asset EUR.*I accept that the transaction could leave customers and assets/s);
+  await audit(director, "harm");
+  await director.page.getByRole("checkbox").check();
+  await director.press(signButton);
+  await reaches(director, "applied");
 });

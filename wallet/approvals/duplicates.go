@@ -103,11 +103,16 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 	return findings
 }
 
-func rowText(number int, r payrun.Resemblance) string {
-	text := fmt.Sprintf("row %d: %s", number, r.Reason)
+// reasonOf describes a resemblance, and names its draft.
+func reasonOf(r payrun.Resemblance) string {
 	if r.Draft != nil {
-		text += " (draft " + shortID(*r.Draft) + ")"
+		return r.Reason + " (draft " + shortID(*r.Draft) + ")"
 	}
+	return r.Reason
+}
+
+func rowText(number int, r payrun.Resemblance) string {
+	text := fmt.Sprintf("row %d: %s", number, reasonOf(r))
 	if r.Also != nil {
 		text += "\n" + rowText(number, *r.Also)
 	}

@@ -3,7 +3,9 @@ package approvals
 import (
 	"crypto/rand"
 	"errors"
+	"maps"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 	"strconv"
@@ -24,7 +26,7 @@ func (p *page) serveForm(w http.ResponseWriter, load func(), post func(*http.Req
 	r := p.Request
 	token, fresh := r.Form.Get("form"), time.Now().UTC().Format(formTime)+rand.Text()
 	if len(token) != len(fresh) {
-		query := r.URL.Query()
+		query := formQuery(r)
 		query.Set("form", fresh)
 		http.Redirect(w, r, r.URL.Path+"?"+query.Encode(), http.StatusSeeOther)
 		return nil
@@ -57,12 +59,15 @@ func (p *page) serveForm(w http.ResponseWriter, load func(), post func(*http.Req
 	return p.render(w, err)
 }
 
-// FormPath returns the address to which the page's form is posted.
-func (p *page) FormPath() string {
-	query := p.Request.URL.Query()
-	query.Del("lost")
-	return p.Request.URL.Path + "?" + query.Encode()
+// formQuery returns the parameters that identify a request's form. It omits all others, so that a link cannot accept a finding.
+func formQuery(r *http.Request) url.Values {
+	query := r.URL.Query()
+	maps.DeleteFunc(query, func(name string, _ []string) bool { return name != "form" && name != "account" && name != "same" })
+	return query
 }
+
+// FormPath returns the address to which the page's form is posted.
+func (p *page) FormPath() string { return p.Request.URL.Path + "?" + formQuery(p.Request).Encode() }
 
 var errFormUsed = reject(http.StatusConflict, "your changes were ignored, because this form was already submitted with other details")
 

@@ -1,7 +1,6 @@
 package approvals
 
 import (
-	"maps"
 	"net/http"
 	"net/url"
 	"path"
@@ -34,9 +33,7 @@ func formPage(r *http.Request) (page url.URL, form string) {
 	case r.Method != http.MethodPost || lostForms[form] == "":
 		return url.URL{Path: "/"}, ""
 	case slices.Contains([]string{"new", "upload", "keys", "bank"}, form):
-		query := r.URL.Query()
-		maps.DeleteFunc(query, func(name string, _ []string) bool { return !slices.Contains([]string{"form", "account", "same"}, name) })
-		return url.URL{Path: "/" + form, RawQuery: query.Encode()}, form
+		return url.URL{Path: "/" + form, RawQuery: formQuery(r).Encode()}, form
 	case form == "votes":
 		return url.URL{Path: "/proposals"}, form
 	case id.UnmarshalText([]byte(path.Base(path.Dir(r.URL.Path)))) == nil:

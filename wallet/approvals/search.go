@@ -1,8 +1,11 @@
 package approvals
 
 import (
+	"bytes"
 	"regexp"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
@@ -18,6 +21,7 @@ type search struct {
 	page    *page
 	text    string // in lower case
 	decimal string // the text as a plain number; empty if it is none
+	lower   []byte // the buffer of the method in
 
 	// Drafts can have millions of rows in all, so each payee and asset is examined once.
 	payees  map[crypto.Address]bool
@@ -33,7 +37,11 @@ func (p *page) newSearch(query string) *search {
 }
 
 func (s *search) in(text string) bool {
-	return len(text) >= len(s.text) && strings.Contains(strings.ToLower(text), s.text)
+	s.lower = s.lower[:0]
+	for _, r := range text {
+		s.lower = utf8.AppendRune(s.lower, unicode.ToLower(r))
+	}
+	return bytes.Contains(s.lower, []byte(s.text))
 }
 
 func (s *search) matches(d draft) bool {

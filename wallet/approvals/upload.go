@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
@@ -203,22 +204,33 @@ func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, accepted
 	if compared.unchecked != nil && !payrun.IsLimit(compared.unchecked) {
 		return incomplete(compared.unchecked)
 	}
-	reported := map[int]bool{}
+	// The clerk corrects the file, so the form names its lines. The draft's page numbers the rows.
+	atLine := func(row int, reason string) string { return fmt.Sprintf("line %d: %s", run.Rows[row].Line, reason) }
+	reported, texts := map[int]string{}, map[string][]string{}
 	for _, r := range compared.found {
-		reported[r.Leg] = findingOf(r) == duplicates || findingOf(r) == reusedReference
+		reported[r.Leg] = findingOf(r)
+		texts[findingOf(r)] = append(texts[findingOf(r)], atLine(r.Leg, reasonOf(r)))
+		if r.Also != nil {
+			texts[findingOf(r)] = append(texts[findingOf(r)], atLine(r.Leg, reasonOf(*r.Also)))
+		}
 	}
-	var lines []string
+	var rows []string
 	for row := range run.Rows {
-		if reason, repeats := run.repeats[row]; repeats && !reported[row] {
-			lines = append(lines, fmt.Sprintf("row %d: %s", row+1, reason))
+		if reason, repeats := run.repeats[row]; repeats && reported[row] != duplicates && reported[row] != reusedReference {
+			rows = append(rows, fmt.Sprintf("row %d: %s", row+1, reason))
+			texts[earlierUpload] = append(texts[earlierUpload], atLine(row, reason))
 		}
 	}
 	decided, notes := decisionIn(p.Request, compared.findings), file.Notes
-	if len(lines) > 0 {
-		decided.findings = append(decided.findings, finding{
-			Name: earlierUpload, Text: firstLines(lines), digest: digestOf(lines), Consent: "I accept that rows of an earlier file can be paid again",
-		})
-		notes = slices.Insert(notes, 0, "The clerk has accepted that these rows may repeat an earlier file:\n"+firstLines(lines))
+	if len(rows) > 0 {
+		decided.findings = append(decided.findings,
+			finding{Name: earlierUpload, digest: digestOf(rows), Consent: "I accept that rows of an earlier file can be paid again"})
+		notes = slices.Insert(notes, 0, "The clerk has accepted that these rows may repeat an earlier file:\n"+firstLines(rows))
+	}
+	for i, f := range decided.findings {
+		if lines := texts[f.Name]; len(lines) > 0 {
+			decided.findings[i].Text = strings.Join(forClerks(lines), "\n")
+		}
 	}
 	for _, suspect := range run.review.Suspects {
 		if _, shown := reported[suspect.Row]; !shown {

@@ -109,7 +109,7 @@ func TestSameFileReturnsItsDraftUntilTheClerkRepeatsIt(t *testing.T) {
 
 func TestUploadStopsAtOtherDuplicatesUntilTheyAreAccepted(t *testing.T) {
 	f := newFixture(t)
-	f.pay(f.uploaded(f.csv("1.00,A-1,", "2.00,C-1,Invoice 77"), ""))
+	f.pay(f.uploaded(f.csv("1.00,A-1,", "2.00,C-1,"), ""))
 	open := f.form("4")
 	open.Set("reference", "B-1")
 	f.expect(f.submitForm(f.openForm(), open), http.StatusSeeOther, "")
@@ -118,9 +118,25 @@ func TestUploadStopsAtOtherDuplicatesUntilTheyAreAccepted(t *testing.T) {
 	} {
 		file := f.csv(c.row, fmt.Sprintf("0.1%d,NEW-%[1]d,", i))
 		refused := f.expect(f.upload(file, ""), http.StatusConflict, `value="`+c.finding+":")
+		f.expect(refused, http.StatusConflict, "line 2: ")
 		f.expectDrafts(2 + i)
 		f.uploaded(file, formOf(refused.raw))
 	}
+}
+
+func TestJournalsStopAnInvoiceThatIsExportedWithAnotherReference(t *testing.T) {
+	f := newFixture(t)
+	export := func(reference string) string {
+		return `<Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.03"><CstmrCdtTrfInitn>
+<GrpHdr><MsgId>M</MsgId><NbOfTxs>1</NbOfTxs></GrpHdr><PmtInf><PmtMtd>TRF</PmtMtd><ReqdExctnDt>2020-03-10</ReqdExctnDt>
+<DbtrAcct><Id><Othr><Id>` + f.account.String() + `</Id></Othr></Id></DbtrAcct>
+<CdtTrfTxInf><PmtId><EndToEndId>` + reference + `</EndToEndId></PmtId><Amt><InstdAmt Ccy="USD">2.00</InstdAmt></Amt>
+<CdtrAcct><Id><Othr><Id>` + f.payee.String() + `</Id></Othr></Id></CdtrAcct><RmtInf><Ustrd>Invoice 77</Ustrd></RmtInf></CdtTrfTxInf>
+</PmtInf></CstmrCdtTrfInitn></Document>`
+	}
+	f.pay(f.uploaded(export("E-1"), ""))
+	refused := f.expect(f.upload(export("E-2"), ""), http.StatusConflict, `value="`+earlierUpload+":")
+	f.expect(f.words(f.uploaded(export("E-2"), formOf(refused.raw))), http.StatusOK, "The clerk has accepted that these rows may repeat")
 }
 
 func TestJournalsRememberAFileWhoseDraftWasDeleted(t *testing.T) {
@@ -211,4 +227,11 @@ func TestOnlyTheUploadAcceptsLargeRequests(t *testing.T) {
 	}
 	f.expect(f.request("POST", "/new", "a="+strings.Repeat("x", maxFormBytes)), http.StatusBadRequest, "too large")
 	f.expect(f.request("POST", uploadPath, "a=b"), http.StatusBadRequest, "malformed")
+}
+
+func TestLinkToAFormCannotAcceptAFinding(t *testing.T) {
+	f := newFixture(t)
+	for _, form := range []string{"/new", uploadPath, "/keys"} {
+		f.lacks(f.expect(f.request("GET", form+"?accept=duplicates&form="+f.openForm(), ""), http.StatusOK, "Create draft"), "accept=")
+	}
 }
