@@ -257,11 +257,12 @@ func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
 		return ledger.Leg{From: address(from), To: address(to), Asset: asset, Amount: amount}
 	}
 	compare := func(name string, want string, op func(payee string) ledger.Operation) {
-		t.Helper()
-		same, other := s.simulated(s.customer, customer, op(stranger)), s.simulated(s.customer, customer, op(supplier))
-		if same != other || !strings.Contains(same, want) {
-			t.Errorf("%s: want %q, got %.200q within the bank and %.200q between banks", name, want, same, other)
-		}
+		t.Run(name, func(t *testing.T) {
+			same, other := s.simulated(s.customer, customer, op(stranger)), s.simulated(s.customer, customer, op(supplier))
+			if same != other || !strings.Contains(same, want) {
+				t.Errorf("want %q, got %.200q within the bank and %.200q between banks", want, same, other)
+			}
+		})
 	}
 	aboveReserve, _ := power(126).Add(ledger.NewAmount(1))
 	s.block(grant(rival, s.depositA), grant(rival, s.eur), grant(bankA, s.eur))
