@@ -70,13 +70,16 @@ func TestEveryAPIRouteEnforcesItsAccessPolicy(t *testing.T) {
 		if item.Get.Extensions[PolicyExtension] != policy.String() || item.Get.Responses["401"] == nil {
 			t.Errorf("%s: the document does not describe access", path)
 		}
+		owner := alice
 		switch path {
 		case Prefix + "/events": // the event stream is tested in package explorer/live
 			continue
 		case Prefix + "/movements":
 			target += "?account=" + alice.String()
+		case Prefix + "/assets/{asset}/reconciliation":
+			owner = ledgertest.Address("issuer")
 		}
-		own, other := getAs(t, h.API, alice, http.MethodGet, target), getAs(t, h.API, outsider, http.MethodGet, target)
+		own, other := getAs(t, h.API, owner, http.MethodGet, target), getAs(t, h.API, outsider, http.MethodGet, target)
 		h.check(t, path, target, own)
 		h.check(t, path, target, other)
 		var ok bool
