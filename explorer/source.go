@@ -47,6 +47,9 @@ var ErrPruned = errors.New("the block has been pruned")
 // ErrArchive means that the block exists only in an archive that cannot be read or replayed.
 var ErrArchive = errors.New("an archive is unusable")
 
+// ErrInvalidResponse means that a node responded with something that is not a block.
+var ErrInvalidResponse = errors.New("the block cannot be decoded")
+
 // ErrNoProof means that the proof is not available now, but may be later.
 var ErrNoProof = errors.New("no proof is available yet")
 

@@ -74,7 +74,7 @@ func (h *blockIndexer) apply(e *ledger.Event) error {
 }
 
 func unknownEvent(e *ledger.Event) error {
-	return fmt.Errorf("event type %d is not known to the explorer: upgrade to a newer release", e.Type)
+	return fmt.Errorf("%w %d: upgrade the explorer to a newer release", wire.ErrUnknownEvent, e.Type)
 }
 
 // addEvent writes a row of the events table.

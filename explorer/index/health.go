@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // metrics are the index's Prometheus metrics.
@@ -85,6 +86,9 @@ func (x *Index) Problem() string {
 		store.ErrBusy:       "another process is writing to its database",
 		store.ErrReadOnly:   "its database is read-only",
 		errInconsistent:     "the next block is inconsistent with the previous blocks",
+
+		explorer.ErrInvalidResponse: "its node sent an invalid response",
+		wire.ErrUnknownEvent:        "the next block has an event type that this release does not know, so the explorer must be upgraded",
 	} {
 		if errors.Is(err, cause) {
 			return summary

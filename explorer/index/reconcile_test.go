@@ -80,7 +80,7 @@ func TestInconsistentBlockIsNotIndexed(t *testing.T) {
 		change func(*explorer.Block)
 		want   string
 	}{
-		"an unknown event": {own(ledger.Event{Type: 200}), "not known to the explorer"},
+		"an unknown event": {own(ledger.Event{Type: 200}), "unknown event type 200"},
 		"a payment of nothing": {
 			own(ledger.Event{
 				Type:   ledger.EventTransfer,

@@ -152,19 +152,31 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
 	}
-	if client.IsNotPermitted(err) {
-		return nil, fmt.Errorf("%w: %w", ErrBoundKey, err)
-	}
 	if err != nil {
-		return nil, err
+		return nil, blockError(err)
 	}
 	if contents != nil {
-		return explorer.FromContents(s.Network(), contents)
+		b, err := explorer.FromContents(s.Network(), contents)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", explorer.ErrInvalidResponse, err)
+		}
+		return b, nil
 	}
 	if head >= height { // the node that reported the block is not responding
 		awake.Sleep(ctx, pollInterval)
 	}
 	return nil, nil
+}
+
+// blockError adds the cause to an error in reading a block, if a node did respond.
+func blockError(err error) error {
+	if client.IsNotPermitted(err) {
+		return fmt.Errorf("%w: %w", ErrBoundKey, err)
+	}
+	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NameAnswer && !errors.Is(err, wire.ErrUnknownEvent) {
+		return fmt.Errorf("%w: %w", explorer.ErrInvalidResponse, err)
+	}
+	return err
 }
 
 // successorGenesis returns block 0 without its events, or nil if the network is not a successor.
@@ -174,11 +186,8 @@ func (s *Source) successorGenesis(ctx context.Context) (*explorer.Block, error) 
 		return nil, err
 	}
 	first, err := s.nodes.ContentsPart(ctx, 0, 0)
-	if client.IsNotPermitted(err) {
-		return nil, fmt.Errorf("%w: %w", ErrBoundKey, err)
-	}
 	if err != nil {
-		return nil, err
+		return nil, blockError(err)
 	}
 	b, err := explorer.FromHeader(first)
 	if err != nil {
@@ -191,7 +200,7 @@ func (s *Source) successorGenesis(ctx context.Context) (*explorer.Block, error) 
 func (s *Source) openingEvents(ctx context.Context, from int) ([]ledger.Event, bool, error) {
 	part, err := s.nodes.ContentsPart(ctx, 0, uint64(from))
 	if err != nil {
-		return nil, false, err
+		return nil, false, blockError(err)
 	}
 	if part.Next != nil && (len(part.Events) == 0 || *part.Next != uint64(from+len(part.Events))) {
 		return nil, false, fmt.Errorf("the node returned %d events, but its next part starts at %d", len(part.Events), *part.Next)

@@ -4,11 +4,15 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
+
+// ErrUnknownEvent means that an event has a type that this release does not know.
+var ErrUnknownEvent = errors.New("unknown event type")
 
 // UnmarshalJSON reads the form that MarshalJSON writes. An unknown type or field is an
 // error, because a partially decoded event would misrepresent what happened.
@@ -20,7 +24,7 @@ func (e *Event) UnmarshalJSON(data []byte) error {
 	name := fields["type"]
 	blank, ok := eventOfType(name)
 	if !ok {
-		return fmt.Errorf("unknown event type %q: a newer version may be needed", name)
+		return fmt.Errorf("%w %q: a newer version may be needed", ErrUnknownEvent, name)
 	}
 	attributes := blank.Attributes()
 	if len(fields) != len(attributes)+1 {
