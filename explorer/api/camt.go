@@ -48,6 +48,7 @@ type camt struct {
 
 func (s *server) statementCamt(ctx context.Context, in *struct {
 	StatementParams
+	LastBlockParam
 	Version  string `query:"version" enum:"02,08" default:"08" doc:"The version of camt.053.001"`
 	Currency string `query:"currency" pattern:"^[A-Z]{3}$" example:"EUR" doc:"The currency code to write. Defaults to the asset's symbol if that is an ISO 4217 code, and otherwise to XXX, which has no decimals. Required if an amount has more decimals than the default or more than 18 digits, or if the symbol has three letters but is not an ISO 4217 code"`
 	IBAN     string `query:"iban" pattern:"^[A-Z0-9]{15,34}$" example:"DE89370400440532013000" doc:"An IBAN to write instead of the account ID, for importers that recognise an account only by its IBAN"`
@@ -55,7 +56,7 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	if err := addressbook.CheckIBAN(in.IBAN); in.IBAN != "" && err != nil {
 		return nil, invalidParam("iban", in.IBAN, err.Error())
 	}
-	f, err := s.statementFile(ctx, in.StatementParams)
+	f, err := s.statementFile(ctx, in.StatementParams, in.LastBlockParam)
 	if err != nil {
 		return nil, err
 	}

@@ -57,6 +57,18 @@ func (in PeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
 	return from, to
 }
 
+// LastBlockParam ends a file at a block, so that it matches a page that was loaded earlier.
+type LastBlockParam struct {
+	Height string `query:"height" pattern:"^[0-9]{1,16}$" doc:"Ignore blocks after this height, even if the period ends later. Defaults to the newest indexed block"`
+}
+
+// firstPage returns the first page of an export. Call it before parsing the period.
+func (in LastBlockParam) firstPage(p *parser) query.Page {
+	height := optional(p, "height", in.Height, parseNumber[ledger.Height])
+	p.pinned = height != nil
+	return query.Page{Limit: query.MaxLimit, Ascending: true, Height: height}
+}
+
 // MomentParams select a past height or time.
 type MomentParams struct {
 	Height string `query:"height" pattern:"^[0-9]{1,16}$" doc:"Return the state after this block. Use only one of 'height', 'time' and 'day'"`

@@ -11,10 +11,11 @@ import (
 
 // A parser converts the parameters of one request. It keeps the first error, so a handler checks for errors once.
 type parser struct {
-	ctx  context.Context
-	q    *query.Reader
-	zone Zone // of dates
-	err  error
+	ctx    context.Context
+	q      *query.Reader
+	zone   Zone // of dates
+	pinned bool // the request names its last block, so later blocks cannot change the result
+	err    error
 }
 
 func (s *server) parser(ctx context.Context) *parser {
@@ -98,7 +99,7 @@ func (p *parser) timeOrDay(name, value, dayName, day string) (first, last *ledge
 // closed with such requests, often just after midnight, so a provisional result would lose the last payments. t can
 // also be the second before the cut-off time, or nil.
 func (p *parser) requireClosed(t *ledger.UnixTime, isCutOff func(seconds uint64) bool) {
-	if t == nil {
+	if t == nil || p.pinned {
 		return
 	}
 	for _, end := range []ledger.UnixTime{*t, *t + 1} {

@@ -33,15 +33,16 @@ func conversionCells(c *query.Conversion, s *query.Settled, text func(string) st
 // paymentsCSV streams all matching payments page by page, so that its memory use is constant.
 func (s *server) paymentsCSV(ctx context.Context, in *struct {
 	PaymentParams
+	LastBlockParam
 	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets. The file then starts with a UTF-8 byte-order mark, and references that a spreadsheet would convert to numbers or dates are prefixed with an apostrophe"`
 }) (*huma.StreamResponse, error) {
 	p := s.parser(ctx)
+	page := in.firstPage(p)
 	f := in.filter(p)
 	p.requireClosed(f.To, startsQuarterHour) // a CSV file cannot be marked as provisional
 	if p.err != nil {
 		return nil, p.err
 	}
-	page := query.Page{Limit: query.MaxLimit, Ascending: true}
 	part, err := s.q.Payments(ctx, f, page)
 	if err != nil {
 		return nil, err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 	"strconv"
 
 	"github.com/danielgtaylor/huma/v2"
@@ -61,13 +62,14 @@ type statementFile struct {
 	zone             Zone
 }
 
-func (s *server) statementFile(ctx context.Context, in StatementParams) (statementFile, error) {
+func (s *server) statementFile(ctx context.Context, in StatementParams, last LastBlockParam) (statementFile, error) {
 	p := s.parser(ctx)
+	page := last.firstPage(p)
 	f := in.filter(p)
 	if p.err != nil {
 		return statementFile{}, p.err
 	}
-	first, err := s.q.Statement(ctx, f, query.Page{Limit: query.MaxLimit, Ascending: true})
+	first, err := s.q.Statement(ctx, f, page)
 	return statementFile{first, f, p.zone}, err
 }
 
@@ -91,16 +93,17 @@ func (f statementFile) name() string {
 type statementLines = iter.Seq2[*query.StatementLine, error]
 
 // statementColumns are the columns of a CSV statement. New columns must be added at the end.
-var statementColumns = append([]string{
+var statementColumns = slices.Concat([]string{
 	"time", "height", "index", "type", "in", "out", "set aside", "set free", "counterparty", "reference", "available", "held", "transaction",
 	"memo", "as of height", "entry id", "payment id", "asset", "counterparty name",
-}, conversionColumns...)
+}, conversionColumns, []string{"balance"})
 
 func (s *server) statementCSV(ctx context.Context, in *struct {
 	StatementParams
+	LastBlockParam
 	Spreadsheet bool `query:"spreadsheet" doc:"Format the file for spreadsheets. The file then starts with a UTF-8 byte-order mark and ends with the closing balance (or the balance so far, if the period has not ended). References and memos that a spreadsheet would convert to numbers or dates are prefixed with an apostrophe"`
 }) (*huma.StreamResponse, error) {
-	f, err := s.statementFile(ctx, in.StatementParams)
+	f, err := s.statementFile(ctx, in.StatementParams, in.LastBlockParam)
 	if err != nil {
 		return nil, err
 	}
@@ -137,6 +140,8 @@ func (f statementFile) balanceRow(kind string, at uint64, b query.BalancePoint, 
 	row[0], row[3] = f.zone.rfc3339(at), kind
 	row[10], row[11] = describe.PlainDecimal(b.Available, f.Decimals), describe.PlainDecimal(b.Held, f.Decimals)
 	row[14], row[17] = strconv.FormatUint(f.AsOf.Height, 10), text(f.Symbol)
+	balance, _ := b.Available.Add(b.Held) // the parts of one balance cannot overflow
+	row[24] = describe.PlainDecimal(balance, f.Decimals)
 	return row
 }
 

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"regexp"
+	"slices"
 	"sort"
 	"strconv"
+	"strings"
 	"time"
 	_ "time/tzdata" // minimal containers have no time zone database
 
@@ -18,14 +20,30 @@ type Zone struct{ location *time.Location }
 // zoneName matches IANA names. It excludes a host's other zone files, such as localtime and right/UTC.
 var zoneName = regexp.MustCompile(`^[A-Z][\w+-]*(/[A-Z][\w+-]*){0,2}$`)
 
-// ParseZone parses an IANA name such as Europe/Berlin. An empty name means UTC.
-func ParseZone(name string) (Zone, error) {
-	if name == "" || zoneName.MatchString(name) && name != "Local" {
-		if location, err := time.LoadLocation(name); err == nil {
-			return Zone{location}, nil
+// irregularWords are the words in zone names that are not simply capitalized.
+var irregularWords = strings.Fields(`ACT BajaNorte BajaSur CDT CET CHAT CST ComodRivadavia DeNoronha DumontDUrville EDT EET EST
+	EasterIsland GB GMT HST IN LHI MDT MET MST McMurdo NSW NZ PDT PRC PST ROC ROK SU UCT US UTC WET au es of`)
+
+var zoneWord = regexp.MustCompile(`[A-Za-z]+`)
+
+// spellWord returns a word of a zone name in the case that the time zone database uses.
+func spellWord(word string) string {
+	if i := slices.IndexFunc(irregularWords, func(w string) bool { return strings.EqualFold(w, word) }); i >= 0 {
+		return irregularWords[i]
+	}
+	return strings.ToUpper(word[:1]) + strings.ToLower(word[1:])
+}
+
+// ParseZone parses an IANA name such as Europe/Berlin, ignoring case. An empty name means UTC.
+func ParseZone(typed string) (Zone, error) {
+	for _, name := range []string{zoneWord.ReplaceAllStringFunc(typed, spellWord), typed} { // a new zone can have an irregular word
+		if name == "" || zoneName.MatchString(name) && name != "Local" {
+			if location, err := time.LoadLocation(name); err == nil {
+				return Zone{location}, nil
+			}
 		}
 	}
-	return Zone{}, errors.New("must be an IANA time zone such as Europe/Berlin, America/New_York or UTC (case-sensitive)")
+	return Zone{}, errors.New("must be an IANA time zone such as Europe/Berlin, America/New_York or UTC")
 }
 
 // String returns the zone's IANA name.

@@ -11,16 +11,17 @@ import (
 
 // Status reports the index's progress and whether it agrees with the node.
 type Status struct {
-	NetworkID string          `json:"networkId"`
-	ChainID   uint64          `json:"chainId"`
-	Height    uint64          `json:"height"`    // the last block in the index
-	BlockTime uint64          `json:"blockTime"` // the time of that block
-	Source    uint64          `json:"source"`    // the node's last known height
-	Lag       uint64          `json:"lag"`       // Source - Height, in blocks
-	LagSecs   uint64          `json:"lagSeconds"`
-	Behind    bool            `json:"behind"`          // the lag is large enough to warn users
-	Error     string          `json:"error,omitempty"` // the reason, while indexing is stalled
-	Checked   *Reconciliation `json:"reconciliation"`  // null before the first reconciliation, and for a bound key
+	NetworkID   string          `json:"networkId"`
+	ChainID     uint64          `json:"chainId"`
+	GenesisTime uint64          `json:"genesisTime" doc:"Distinguishes a network from an earlier one with the same ID; 0 if the index is empty"`
+	Height      uint64          `json:"height"`    // the last block in the index
+	BlockTime   uint64          `json:"blockTime"` // the time of that block
+	Source      uint64          `json:"source"`    // the node's last known height
+	Lag         uint64          `json:"lag"`       // Source - Height, in blocks
+	LagSecs     uint64          `json:"lagSeconds"`
+	Behind      bool            `json:"behind"`          // the lag is large enough to warn users
+	Error       string          `json:"error,omitempty"` // the reason, while indexing is stalled
+	Checked     *Reconciliation `json:"reconciliation"`  // null before the first reconciliation, and for a bound key
 	// Differences counts the unresolved differences from the node's proven state. If it is above 0,
 	// the index is unreliable.
 	Differences uint64 `json:"differences"`
@@ -90,7 +91,7 @@ func (r *Reader) Status(ctx context.Context) (*Status, error) {
 			s.Checked = checked
 		}
 		q.row("differences", "SELECT count(*) FROM differences WHERE resolved = 0", nil, &s.Differences)
-		s.Predecessor = q.origin().predecessor
+		s.GenesisTime, s.Predecessor = uint64(q.origin().time), q.origin().predecessor
 		s.Successor = s.Predecessor != nil
 		r.lag(s)
 		if q.binding() != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/visible"
 )
 
 // HoldFilter selects holds. A filter on Account or on Asset uses a database index, with or without Status. If
@@ -35,6 +36,13 @@ type Hold struct {
 	Committed bool          `json:"committed" doc:"True if the payer's bank sets reserves aside for the hold while it is open, because its payee had chosen another bank"`
 	Created   Place         `json:"created"`
 	Ended     *Place        `json:"ended"` // null while the hold is open
+}
+
+// Returned is the amount that went back to the payer when the hold was released or expired.
+func (h *Hold) Returned() ledger.Amount {
+	rest, _ := h.Amount.Sub(h.Captured)
+	returned, _ := rest.Sub(h.Left)
+	return returned
 }
 
 var holdStatuses = []store.HoldStatus{store.HoldOpen, store.HoldCaptured, store.HoldReleased, store.HoldExpired}
@@ -152,5 +160,35 @@ func (r *Reader) Hold(ctx context.Context, hold crypto.Address) (*Hold, error) {
 		h := one(q, "hold", scanHold, "SELECT hold, record FROM holds WHERE hold = ?", hold[:])
 		q.hideStrangersHold(h)
 		return &q.showHolds([]holdRow{*h})[0]
+	})
+}
+
+// holdEntries joins the positions that involve a hold to entries, of which the caller selects the payer's. One position
+// can have a movement for every customer, so the query must not start from movements. Sides 0 and 1 concern no hold.
+const holdEntries = "(SELECT s.subject, s.position, e.n, e.account, e.asset FROM subjects s CROSS JOIN entries e" +
+	" WHERE e.position = s.position AND e.side > 1) k"
+
+// HoldHistory lists a hold's placement, captures and release. A bound key must have the payer or the payee: the events
+// of captures and releases do not name the arbiter.
+func (r *Reader) HoldHistory(ctx context.Context, h *Hold, p Page) (*List[Movement], error) {
+	return view(ctx, r, func(q *reading) *List[Movement] {
+		if !visible.Any(q.binding(), h.From, h.To) {
+			q.fail(ErrForbidden)
+		}
+		l := &list{
+			letter:  'L',
+			what:    "a hold's history",
+			from:    holdEntries,
+			where:   "subject = ? AND account = ? AND asset = ?",
+			args:    []any{h.Hold[:], h.From[:], h.Asset[:]},
+			numbers: []string{"position", "n"},
+			span:    everything,
+			columns: movementColumns,
+			joins:   q.db.JoinMovement() + " " + movementJoins,
+		}
+		l.only("m.hold = ?", h.Hold[:])
+		out := page(q, l, q.matchCursor(p, h.Hold), scanMovement)
+		q.present(viewpoint{}, pointersTo(out.Items)...)
+		return out
 	})
 }

@@ -223,6 +223,7 @@ func askBound(t *testing.T, r *Reader, coin crypto.Address) {
 		check(r.EmptiedAssets(ctx, bob, Page{}))
 		check(r.Holds(ctx, HoldFilter{Asset: &coin}, Page{}))
 		check(r.Holds(ctx, HoldFilter{Status: "open"}, Page{}))
+		check(r.HoldHistory(ctx, &Hold{From: alice, To: bob, AssetRef: AssetRef{Asset: coin}}, Page{Ascending: true}))
 		check(r.Allowances(ctx, AllowanceFilter{}, Page{}))
 		check(r.Allowances(ctx, AllowanceFilter{Owner: &alice, Spender: &bob}, Page{}))
 		check(r.Statement(ctx, StatementFilter{Account: bob, Asset: coin}, Page{}))

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
@@ -37,6 +38,11 @@ func (s *search) day(text string) {
 
 // amountPattern matches a formatted number with an optional asset symbol before or after it.
 var amountPattern = regexp.MustCompile(`^(?:([A-Za-z][A-Za-z0-9]{0,11})\s+)?(\d[\d.,'’\s]*)(?:\s*([A-Za-z][A-Za-z0-9]{0,11}))?$`)
+
+// TrimCurrencySign removes a sign such as $ or € from either end of an amount. A sign identifies no asset.
+func TrimCurrencySign(text string) string {
+	return strings.TrimFunc(text, func(r rune) bool { return unicode.Is(unicode.Sc, r) || unicode.IsSpace(r) })
+}
 
 // figure is a decimal number without separators.
 type figure struct{ whole, fraction string }
@@ -72,14 +78,15 @@ func (r figure) units(decimals int) (a ledger.Amount, ok bool) {
 	return a, err == nil && !a.IsZero()
 }
 
-// search.amounts searches for movements of an amount such as 1,234.50 or 1234 EUR, newest first.
+// search.amounts searches for movements of an amount such as 1,234.50, $1234 or 1234 EUR, newest first.
 func (s *search) amounts(text string) {
-	parts := amountPattern.FindStringSubmatch(text)
+	number := TrimCurrencySign(text)
+	parts := amountPattern.FindStringSubmatch(number)
 	if parts == nil || parts[1] != "" && parts[3] != "" {
 		return
 	}
 	symbol := strings.ToUpper(parts[1] + parts[3])
-	if symbol == "" && !strings.ContainsAny(parts[2], ".,") {
+	if symbol == "" && number == text && !strings.ContainsAny(parts[2], ".,") {
 		return // a plain integer is a height or a proposal number
 	}
 	for _, r := range readings(parts[2]) {

@@ -112,6 +112,10 @@ func (q *reading) stamp(end int64) Stamp {
 func (q *reading) pin(p Page) Page {
 	height, plain, ok := splitPinned(p.Cursor)
 	q.pinNext = ok || p.Cursor == ""
+	if !ok && p.Height != nil {
+		q.newest() // reading.outdated needs the newest block
+		q.pinned = new(q.indexedBlock(*p.Height))
+	}
 	if !ok {
 		return p
 	}

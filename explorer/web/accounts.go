@@ -246,12 +246,25 @@ func (s *site) holds(r *http.Request) (*view, error) {
 	return list(r, p, view{name: "holds", Title: "Holds", Nav: holdsNav(r)}, s.q.Holds, f)
 }
 
+type holdData struct {
+	*query.Hold
+	History *query.List[query.Movement] // nil if the user's key has only the arbiter
+	Pager   pager
+}
+
 func (s *site) hold(r *http.Request) (*view, error) {
 	h, err := lookUp(r, "hold", crypto.ParseAddress, s.q.Hold)
 	if err != nil {
 		return nil, err
 	}
-	return &view{name: "hold", Title: "Hold " + h.Hold.String()[:10] + "…", Nav: holdsNav(r), Data: h}, nil
+	d, page := &holdData{Hold: h}, query.Page{Limit: fitted(r.Context(), rows), Cursor: r.URL.Query().Get("cursor"), Ascending: true}
+	switch d.History, err = s.q.HoldHistory(r.Context(), h, page); {
+	case err == nil:
+		d.Pager = pagerOf(r, d.History.Next, d.History.AsOf)
+	case !errors.Is(err, query.ErrForbidden):
+		return nil, err
+	}
+	return &view{name: "hold", Title: "Hold " + h.Hold.String()[:10] + "…", Nav: holdsNav(r), Data: d}, nil
 }
 
 // holdsNav returns the navigation entry of holds. Only customers have a separate entry.

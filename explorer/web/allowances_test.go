@@ -74,7 +74,7 @@ func testRecoveryPages(t *testing.T, pages http.Handler, m *explorertest.Mandate
 		"/": {heading}, "/members": {heading, "chip-recoveryPending"},
 		"/members/" + addressOf("m1"): details, "/accounts/" + addressOf("m1"): details,
 		"/members/" + addressOf("m0"): {"!" + heading}, "/accounts/" + addressOf("m0"): {"!" + heading},
-		fmt.Sprint("/proposals/", m.Proposal): {"Recover the admin account", addressOf("new key"), "only starts the recovery", "required 3 yes votes"},
+		fmt.Sprint("/proposals/", m.Proposal): {"Recover the admin account", addressOf("new key"), "only starts the recovery", "3 yes, 0 no"},
 	} {
 		checkElements(t, path, expect(t, pages, path, http.StatusOK, texts...))
 	}

@@ -102,6 +102,7 @@ func (s *site) functions() template.FuncMap {
 		"directionFor":    func(account crypto.Address, m query.Movement) string { return directionFor(apikey.Bind(account), m) },
 		"firstRecoveries": firstRecoveries,
 		"share":           share,
+		"cast":            countVotes,
 		"add":             func(a, b any) uint64 { return uint64(whole(a) + whole(b)) },
 		"wide":            func(n any) uint64 { return uint64(whole(n)) },
 		"utcOf":           func(text string) string { return describe.UTC(uint64(whole(text))) },

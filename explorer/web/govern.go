@@ -45,6 +45,8 @@ type memberData struct {
 	Accounts  *query.List[query.Account]
 	Proposals *query.List[query.Proposal]
 	Validator *query.Validator // nil if the member has no active validator
+	Ballots   []query.Proposal // a page of all proposals, with only this member's votes
+	Pager     pager            // of Ballots
 }
 
 // Recoveries returns the member's pending recovery, if it has one.
@@ -59,11 +61,17 @@ func (s *site) member(r *http.Request) (*view, error) {
 	history, historyErr := s.q.MemberHistory(ctx, m.Member, firstRows(ctx, rows))
 	accounts, accountsErr := s.q.Accounts(ctx, query.AccountFilter{Member: &m.Member}, firstRows(ctx, 10))
 	proposals, proposalsErr := s.q.Proposals(ctx, query.ProposalFilter{Proposer: &m.Member}, firstRows(ctx, 10))
+	ballots, ballotsErr := s.q.Proposals(ctx, query.ProposalFilter{}, query.Page{Limit: fitted(ctx, 10), Cursor: r.URL.Query().Get("cursor")})
 	validators, err := s.q.Validators(ctx)
-	if err := cmp.Or(historyErr, accountsErr, proposalsErr, err); err != nil {
+	if err := cmp.Or(historyErr, accountsErr, proposalsErr, ballotsErr, err); err != nil {
 		return nil, err
 	}
 	d := &memberData{Member: m, History: changesOf(history.Items), Accounts: accounts, Proposals: proposals}
+	for _, p := range ballots.Items {
+		p.Votes = slices.DeleteFunc(p.Votes, func(v query.Vote) bool { return v.Member != m.Member })
+		d.Ballots = append(d.Ballots, p)
+	}
+	d.Pager = pagerOf(r, ballots.Next, ballots.AsOf)
 	for i := range validators.Items {
 		if v := &validators.Items[i]; v.Member != nil && *v.Member == m.Member {
 			d.Validator = v
@@ -181,7 +189,6 @@ const voteRows = 100
 type proposalData struct {
 	*query.Proposal
 	StatusText string         // describes the status in a sentence
-	Cast       map[string]int // number of votes for each choice
 	Waiting    []query.Member // active members that have not voted
 	Meter      template.HTML
 	Window     window // of Votes
@@ -202,11 +209,10 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &proposalData{Proposal: p, Cast: map[string]int{}, Window: windowOf(r, len(p.Votes), voteRows)}
+	d := &proposalData{Proposal: p, Window: windowOf(r, len(p.Votes), voteRows)}
 	voted := map[crypto.Address]bool{}
 	for _, v := range p.Votes {
 		voted[v.Member] = true
-		d.Cast[v.Choice]++
 	}
 	if p.Status == "open" || p.Status == "waiting" {
 		members, err := s.q.Members(r.Context())
@@ -223,13 +229,25 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 	return &view{name: "proposal", Title: fmt.Sprintf("Proposal %d", p.Proposal), Nav: "proposals", Data: d}, nil
 }
 
+// countVotes returns the number of votes with a choice, whether or not their members are still active.
+func countVotes(votes []query.Vote, choice string) (n int) {
+	for _, v := range votes {
+		if v.Choice == choice {
+			n++
+		}
+	}
+	return n
+}
+
 // proposalStatus describes a proposal's status.
 func proposalStatus(p *query.Proposal) string {
 	text := map[string]string{
 		"open": fmt.Sprintf(
 			"Voting is open. The proposal needs yes votes from %d of the %d active members, and has %d.",
 			p.Tally.Needed, p.Tally.Active, p.Tally.Yes),
-		"waiting":   "The proposal has passed and takes effect after its delay. Until then, members can veto it; a veto needs as many votes as passing did.",
+		"waiting": fmt.Sprintf(
+			"The proposal has passed and takes effect after its delay. Until then, %d of the %d active members can veto it. Vetoes so far: %d.",
+			p.Tally.Needed, p.Tally.Active, p.Tally.Veto),
 		"executed":  "The proposal passed and has taken effect.",
 		"failed":    fmt.Sprintf("The proposal passed but had no effect, because action %d failed: %s.", p.FailedAction+1, p.Message),
 		"rejected":  "The proposal was rejected: too many members voted no for it to pass.",

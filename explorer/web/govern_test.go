@@ -4,6 +4,7 @@ package web
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -54,4 +55,21 @@ func TestValidatorPagesShowOutages(t *testing.T) {
 	if !strings.Contains(get(newPages(query.New(db, stalledIndex{})), "/validators").Body.String(), unknown) {
 		t.Error("a stalled index does not report that the validators' state is unknown")
 	}
+}
+
+func TestDecidedProposalShowsNoCountFromTodaysMembers(t *testing.T) {
+	chain := explorertest.New(t, 6)
+	chain.Decide(&ledger.SuspendMemberAction{Member: ledgertest.Address("m3")}) // m3 is one of the three that vote yes
+	pages := pagesAndAPI(indextest.Indexed(t, explorertest.SQLite(t), chain))
+	expect(t, pages, "/proposals/1", http.StatusOK, "3 yes, 0 no, 0 veto.", "!required")
+	expect(t, pages, "/proposals", http.StatusOK, `"Yes votes" class="right">3<`)
+	expect(t, pages, "/api/v1/proposals/1", http.StatusOK, `"yes":2`, `"active":3`)
+}
+
+func TestMemberPageListsItsVotes(t *testing.T) {
+	chain := explorertest.New(t, 7)
+	chain.Decide(&ledger.ResolutionAction{Text: "We agree."})
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), chain))
+	expect(t, pages, "/members/"+addressOf("m2"), http.StatusOK, `href="/proposals/1"`, "chip-yes", "!did not vote")
+	expect(t, pages, "/members/"+addressOf("m0"), http.StatusOK, `href="/proposals/1"`, "!chip-yes", "did not vote")
 }

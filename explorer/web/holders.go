@@ -52,6 +52,8 @@ func (s *site) holders(r *http.Request) (*view, error) {
 	moment := []string{"height", fmt.Sprint(d.AsOf.Height)}
 	if at.Time != nil {
 		d.RecordTime = uint64(*at.Time)
+	}
+	if at.Time != nil && !d.AsOf.Provisional { // a final list has its record date in the file's name
 		moment = []string{"time", api.FormatTime(at.Time), "timeZone", d.Zone.String()}
 	}
 	d.CSV = withQuery(api.Prefix+"/assets/"+asset.Symbol+"/holders.csv", append(moment, "spreadsheet", "true")...)

@@ -3,6 +3,9 @@
 package web
 
 import (
+	"fmt"
+	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -34,4 +37,35 @@ func TestHoldIsShownAsExpiredBeforeABlockReleasesIt(t *testing.T) {
 			t.Errorf("of a chain that began at %d: no %s", began, want)
 		}
 	}
+}
+
+func TestHoldPageListsItsPlacementCapturesAndRelease(t *testing.T) {
+	explorertest.Each(t, func(t *testing.T, d explorertest.Database) {
+		banks := explorertest.NewBanks(t, 67)
+		place := func(amount uint64, reference string) ledger.Hold {
+			return ledger.Hold{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"), Arbiter: ledgertest.Address("dave"),
+				Asset: banks.A, Amount: ledger.NewAmount(amount), Expiry: banks.At(0).Time + 9000, Reference: reference}
+		}
+		create := banks.Sign("alice", &ledger.Settle{Holds: []ledger.Hold{place(333_33, "ORDER-1"), place(44_44, "OTHER")}}, "")
+		placement := fmt.Sprintf("/payments/P%d-1-0", banks.Apply(create).Height)
+		hold := banks.Network().HoldID(ledgertest.Address("alice"), create.Nonce, 0)
+		banks.Apply(banks.Sign("dave", &ledger.CaptureHold{Hold: hold, Amount: ledger.NewAmount(100_00), Reference: "PART-1"}, ""),
+			banks.Choose("bob", banks.A),
+			banks.Sign("dave", &ledger.CaptureHold{Hold: hold, Amount: ledger.NewAmount(33_33)}, ""))
+		release := fmt.Sprintf("/payments/P%d-1-0", banks.Apply(banks.Sign("bob", &ledger.ReleaseHold{Hold: hold}, "")).Height)
+		staff, path := pagesAndAPI(indextest.Indexed(t, d, banks.Chain)), "/holds/"+hold.String()
+
+		history := regexp.MustCompile(`(?s)Placed.*333\.33.*Captured.*100\.00.*received in EURB.*PART-1.*Captured.*33\.33.*Released.*200\.00`)
+		for _, viewer := range []http.Handler{staff, asCustomer(staff, "alice"), asCustomer(staff, "bob")} {
+			page := expect(t, viewer, path, http.StatusOK, "<h1>Hold of", "!44.44", "!OTHER")
+			if _, rows, _ := strings.Cut(page, "<h2>History"); !history.MatchString(rows) {
+				t.Errorf("the history is %q", rows)
+			}
+			expect(t, viewer, "/holds", http.StatusOK, "(133.33 captured)")
+			expect(t, viewer, placement, http.StatusOK, "<title>Hold placed", "!Payment ID")
+			expect(t, viewer, release, http.StatusOK, "<title>Hold released", "!Payment ID")
+		}
+		// The events of a capture do not name the arbiter, so its key sees only the hold's totals.
+		expect(t, asCustomer(staff, "dave"), path, http.StatusOK, "133.33", "200.00", "!PART-1", "!EURB", "!/payments/P")
+	})
 }

@@ -34,10 +34,11 @@ type myAccountsData struct {
 }
 
 type myAccount struct {
-	Address  crypto.Address
-	Status   string // empty if the account is not in the index
-	Balances []query.Balance
-	More     bool // the account has further balances
+	Address    crypto.Address
+	Status     string // empty if the account is not in the index
+	Balances   []query.Balance
+	More       bool // the account has further balances
+	balancesAt query.Stamp
 
 	Restrictions []query.Restriction
 	Frozen       []query.AssetRef
@@ -101,7 +102,7 @@ func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount
 	if err != nil {
 		return a, err
 	}
-	a.Status, a.Restrictions = account.Status, account.Restrictions
+	a.Status, a.Restrictions, a.balancesAt = account.Status, account.Restrictions, balances.Stamp
 	a.Balances, a.More = balances.Items, balances.Next != nil || emptied.Next != nil
 	for _, asset := range emptied.Items { // a zero balance keeps its statement linked
 		a.Balances = append(a.Balances, query.Balance{AssetRef: asset})
@@ -113,5 +114,5 @@ func (s *site) myAccount(ctx context.Context, address crypto.Address) (myAccount
 // Statement returns the account's whole statement of an asset, without its lines, for links to the downloads.
 func (a myAccount) Statement(asset query.AssetRef) *statementView {
 	utc, _ := api.ParseZone("")
-	return &statementView{Statement: &query.Statement{Account: a.Address, AssetRef: asset}, Period: zonedPeriod{Zone: utc}}
+	return &statementView{Statement: &query.Statement{Stamp: a.balancesAt, Account: a.Address, AssetRef: asset}, Period: zonedPeriod{Zone: utc}}
 }

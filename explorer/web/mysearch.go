@@ -18,7 +18,9 @@ type mySearchData struct {
 }
 
 // Ambiguous reports whether the query is a number such as 1.200, which is not searched for as an amount.
-func (d *mySearchData) Ambiguous() bool { return ambiguousAmount.MatchString(d.Query) }
+func (d *mySearchData) Ambiguous() bool {
+	return ambiguousAmount.MatchString(query.TrimCurrencySign(d.Query))
+}
 
 // paymentGroup is the customer's payments that match one interpretation of a search.
 type paymentGroup struct {
@@ -87,8 +89,9 @@ func interpretations(text string) (groups []paymentGroup) {
 		add("Payments to this account", query.PaymentFilter{Payee: &address}, "payee", address.String())
 		add("Payments from this account", query.PaymentFilter{Payer: &address}, "payer", address.String())
 	}
-	if amount := (&parameters{values: url.Values{"q": {text}}}).amount("q"); amount != nil {
-		add("Payments of this amount", query.PaymentFilter{Min: amount, Max: amount}, "min", text, "max", text)
+	number := query.TrimCurrencySign(text)
+	if amount := (&parameters{values: url.Values{"q": {number}}}).amount("q"); amount != nil {
+		add("Payments of this amount", query.PaymentFilter{Min: amount, Max: amount}, "min", number, "max", number)
 	}
 	if wire.PossibleReference(text) {
 		add("Payments whose reference starts with this text", query.PaymentFilter{Reference: text}, "reference", text)

@@ -46,6 +46,8 @@ func parametersOf(r *http.Request, names ...string) *parameters {
 			return urlquery.List
 		case len(names) == 0 || slices.Contains(names, name):
 			return urlquery.MayBeEmpty // a form submits its empty fields
+		case name == trailParameter && slices.Contains(names, "cursor"):
+			return urlquery.Single
 		}
 		return urlquery.Unknown
 	})
@@ -173,26 +175,6 @@ func addressIn(r *http.Request, part string) (crypto.Address, error) {
 		return a, invalidParam(part, err.Error())
 	}
 	return a, nil
-}
-
-// pager holds a list's navigation links. First is empty on the first page, and Next on the last.
-type pager struct {
-	First, Next string
-	AsOf        query.AsOf // the block that this page of the list reflects
-}
-
-func pagerOf(r *http.Request, next *string, at query.AsOf) (p pager) {
-	p.AsOf = at
-	values := r.URL.Query()
-	if next != nil {
-		values.Set("cursor", *next)
-		p.Next = r.URL.Path + "?" + values.Encode()
-	}
-	if r.URL.Query().Get("cursor") != "" {
-		values.Del("cursor")
-		p.First = strings.TrimSuffix(r.URL.Path+"?"+values.Encode(), "?")
-	}
-	return p
 }
 
 // listData is a page of a list.

@@ -2,12 +2,14 @@ package web
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 func (s *site) payment(r *http.Request) (*view, error) {
@@ -15,7 +17,14 @@ func (s *site) payment(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &view{name: "payment", Title: "Payment " + p.ID, Nav: "payments", Data: p}, nil
+	v := &view{name: "payment", Title: "Payment " + p.ID, Nav: "payments", Data: p}
+	switch p.Type {
+	case ledger.EventHoldCreated.Name():
+		v.Title, v.Nav = "Hold placed "+p.ID, holdsNav(r)
+	case ledger.EventHoldReleased.Name():
+		v.Title, v.Nav = "Hold released "+p.ID, holdsNav(r)
+	}
+	return v, nil
 }
 
 type paymentsData struct {
@@ -111,13 +120,14 @@ func (d *paymentsData) Amounts() string {
 	}
 }
 
-// CSV returns the link to the export of all matching payments.
+// CSV returns the link to the export of all matching payments, up to the block that the page shows.
 func (d *paymentsData) CSV() string {
 	f := d.Filter
 	pairs := []string{
 		"asset", d.Symbol, "payer", api.OrEmpty(f.Payer), "payee", api.OrEmpty(f.Payee), "account", api.OrEmpty(f.Account),
 		"minDecimal", plainNumber(f.Min, 0), "maxDecimal", plainNumber(f.Max, 0), "reference", f.Reference, "type", f.Type,
 		"from", api.FormatTime(f.From), "to", api.FormatTime(f.To), "timeZone", d.Period.Zone.String(), "spreadsheet", "true",
+		"height", fmt.Sprint(d.AsOf.Height),
 	}
 	var given []string
 	for pair := range slices.Chunk(pairs, 2) {

@@ -118,7 +118,7 @@ func TestAccountsOfASuspendedMemberAreNotShownAsActive(t *testing.T) {
 			expect(t, h.staff, path, http.StatusOK, ">member suspended<", "!chip-active")
 		}
 		for _, path := range []string{"/", account, account + "/overview"} {
-			expect(t, asCustomer(h.staff, "alice"), path, http.StatusOK, "cannot pay", "member is suspended", "!chip-active")
+			expect(t, asCustomer(h.staff, "alice"), path, http.StatusOK, "cannot pay,", "member is suspended", "!chip-active")
 		}
 	})
 }
@@ -196,6 +196,22 @@ func TestLookupOfAPaidBodyHashSaysThatBodyHashesAreNotSearched(t *testing.T) {
 			expect(t, viewer, page, http.StatusNotFound, "Body hashes are not searched", "!does not have")
 			expect(t, viewer, api.Prefix+page+"/status", http.StatusOK, `"status":"unknown"`, "body hashes are not searched")
 			expect(t, viewer, "/search?q="+tx.BodyHash.String()[:20], http.StatusOK, "Body hashes are not searched")
+		}
+	})
+}
+
+func TestFrozenAccountIsShownAsUnableToReceive(t *testing.T) {
+	eachHelpDesk(t, func(t *testing.T, h *helpDesk) {
+		h.Apply(h.Sign("m0", &ledger.FreezeAccount{Account: ledgertest.Address("alice")}, ""))
+		h.Decide(&ledger.FreezeAccountAction{Account: ledgertest.Address("bob")})
+		h.index()
+		for _, name := range []string{"alice", "bob"} {
+			account := "/accounts/" + addressOf(name)
+			for _, path := range []string{account, account + "/overview", account + "/pending"} {
+				expect(t, h.staff, path, http.StatusOK, "cannot pay or receive")
+			}
+			expect(t, asCustomer(h.staff, name), "/", http.StatusOK, "cannot pay or receive")
+			expect(t, asCustomer(h.staff, "carol"), account, http.StatusForbidden, "!frozen")
 		}
 	})
 }

@@ -1,9 +1,12 @@
 package web
 
 import (
+	"errors"
 	"net/http"
 	"net/url"
 
+	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/crypto/pasted"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 )
@@ -71,6 +74,11 @@ func searchText(r *http.Request) (string, error) {
 	text, err := api.CleanQuery(p.values.Get("q"))
 	if err != nil {
 		return "", invalidParam("q", err.Error())
+	}
+	address, _ := pasted.Find(text)
+	if _, err := crypto.ParseAddress(address); errors.Is(err, crypto.ErrChecksum) {
+		return "", &clientError{http.StatusBadRequest,
+			"This address has a wrong checksum, so it was probably mistyped or altered. Copy it again from its source."}
 	}
 	return text, nil
 }

@@ -2,6 +2,7 @@ package web
 
 import (
 	"errors"
+	"fmt"
 	"iter"
 	"log/slog"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/ledger"
 )
 
 // statementView is a page of a statement, and the data of the templates in _statement.html.
@@ -41,9 +43,9 @@ func (v *statementView) ExportPath(extension string) string {
 	return api.Prefix + "/accounts/" + v.Account.String() + "/statement." + extension
 }
 
-// ExportParams returns the parameters that select this statement in the API.
+// ExportParams returns the parameters that select this statement in the API, up to the block that the page shows.
 func (v *statementView) ExportParams() map[string]string {
-	params := map[string]string{"asset": v.Symbol, "timeZone": v.Period.Zone.String()}
+	params := map[string]string{"asset": v.Symbol, "timeZone": v.Period.Zone.String(), "height": fmt.Sprint(v.AsOf.Height)}
 	if v.filter.From != nil {
 		params["from"] = api.FormatTime(v.filter.From)
 	}
@@ -60,6 +62,9 @@ func (v *statementView) Export(extension string, options ...string) string {
 	}
 	return withQuery(v.ExportPath(extension), options...)
 }
+
+// Begun reports whether the period has an opening balance yet, which camt.053 requires.
+func (v *statementView) Begun() bool { return v.From <= v.Newest }
 
 // IsCurrency reports whether the asset's symbol is an ISO 4217 code.
 func (v *statementView) IsCurrency() bool { return api.CurrencyDecimals(v.Symbol) >= 0 }
@@ -112,11 +117,12 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := parametersOf(r, "asset", "period", "from", "to", "timeZone", "complete", "cursor")
+	p := parametersOf(r, "asset", "period", "from", "to", "timeZone", "complete", "height", "cursor")
 	period := p.zonedPeriod()
 	name := p.text("asset", 42)
 	page := p.page()
 	page.Limit, page.Ascending = fitted(r.Context(), sheetRows), true
+	page.Height = optional(p, "height", 20, parseNumber[ledger.Height])
 	if p.choice("complete", "1") != "" {
 		page.Limit, page.Cursor = query.MaxLimit, ""
 	}

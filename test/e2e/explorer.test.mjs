@@ -365,6 +365,33 @@ test("live updates resume without a gap after a server restart", async () => {
   }
 });
 
+test("every page that updates itself says on a phone that it is out of date, recovers, and reloads for another network", async () => {
+  const context = await newContext({ viewport: { width: 390, height: 844 } });
+  let down = false, replaced = false;
+  await context.route(/\/(api\/v1\/|overview)/, async (route) => {
+    if (down || route.request().url().includes("/events?")) return route.abort();
+    if (!replaced || !route.request().url().endsWith("/v1/status")) return route.continue();
+    replaced = false;
+    await route.fulfill({ json: { ...(await api("/status")), genesisTime: 1 } });
+  });
+  const page = await context.newPage();
+  const notice = page.getByText(/This page is out of date\. Its updates stopped at .* UTC/);
+  for (const where of [paths.account, paths.blocks, `/transactions/0x${"12".repeat(32)}`, paths.home]) {
+    await page.goto(site + where);
+    down = true;
+    await notice.waitFor();
+    await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+    const { y, height } = await notice.boundingBox();
+    assert.ok(y >= 0 && height > 10, `${where}: the notice is not on the screen`);
+    assert.equal(await page.getByText("healthy").isVisible(), false, where);
+    down = false;
+    await notice.waitFor({ state: "detached" });
+  }
+  replaced = true;
+  await page.waitForEvent("load");
+  await context.close();
+});
+
 test("a newcomer goes from search to transfer, block, account, member and proposal by links alone", async () => {
   const { context, page, faults } = await watched({});
   const hash = paths["many-signers"].split("/").at(-1);

@@ -7,6 +7,9 @@ const ROOT = document.body.dataset.root;
 // USER is the name of the signed-in key, if the explorer requires keys. CUSTOMER is true if it is bound to accounts.
 const USER = document.body.dataset.user, CUSTOMER = "customer" in document.body.dataset;
 
+// WARNED is true if the server put a warning about its index on the page.
+const WARNED = Boolean(document.querySelector(".banner"));
+
 const UNITS = [[86400, "day"], [3600, "hour"], [60, "minute"], [1, "second"]];
 const local = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "long" });
 const short = new Intl.DateTimeFormat(undefined, { month: "short", day: "numeric", hour: "2-digit", minute: "2-digit", timeZone: "UTC", timeZoneName: "short" });
@@ -104,25 +107,62 @@ function themes() {
 
 // request fetches a path in the background. If the session has ended, it reloads the page, which then shows the
 // sign-in form.
-async function request(path) {
-  const response = await fetch(ROOT + path, { signal: AbortSignal.timeout(60_000) });
+async function request(path, timeout = 60_000) {
+  const response = await fetch(ROOT + path, { signal: AbortSignal.timeout(timeout) });
   if (response.status === 401 && USER) location.reload();
   return response;
 }
 
-// refreshBanners reloads the page if its warning banner no longer matches the index status. It is
-// called after a delay, to ignore brief changes.
-async function refreshBanners() {
-  const response = await request("/api/v1/status").catch(() => null);
-  if (!response?.ok) return;
-  const status = await response.json();
-  const wrong = status.behind || status.differences > 0 || Boolean(status.error);
-  if (wrong !== Boolean(document.querySelector(".banner"))) location.reload();
+// failing has the kinds of request whose last attempt failed.
+const failing = new Set();
+// currentAt is the last time at which the page was known to be current. It does not advance while an update is due.
+let currentAt = new Date(), updateDue = false;
+
+// recordContact records the result of a request, and shows the out-of-date notice while any kind of request fails.
+function recordContact(kind, ok) {
+  if (ok) failing.delete(kind);
+  else failing.add(kind);
+  const place = document.getElementById("stale");
+  if (!failing.size) {
+    if (!updateDue) currentAt = new Date();
+    place.replaceChildren();
+  } else if (!place.hasChildNodes()) {
+    const notice = document.getElementById("stalenotice").content.cloneNode(true);
+    Object.assign(notice.querySelector("time"), { dateTime: currentAt.toISOString(), textContent: utc(currentAt), title: tooltip(currentAt) });
+    place.append(notice);
+  }
+}
+
+// The status is checked every STATUS_MS, because a connection can break silently, and every RETRY_MS during a failure.
+const STATUS_MS = 15_000, RETRY_MS = 3000;
+let statusDue = Date.now() + STATUS_MS;
+
+// checkStatusIn makes the next check of the status happen within a number of milliseconds.
+const checkStatusIn = (delay) => (statusDue = Math.min(statusDue, Date.now() + delay));
+
+// watchStatus runs on every page that updates itself. It reloads the page if the network was replaced, or if the
+// page's warning banners no longer match the index status. Otherwise it passes the indexed height to onHeight.
+async function watchStatus(onHeight = () => {}) {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, 250));
+    if (document.hidden || Date.now() < statusDue) continue;
+    statusDue = Date.now() + STATUS_MS;
+    const status = await request("/api/v1/status", STATUS_MS).then((response) => response.ok && response.json()).catch(() => null);
+    recordContact("status", Boolean(status));
+    if (!status) {
+      checkStatusIn(RETRY_MS);
+      continue;
+    }
+    const replaced = `${status.chainId} ${status.genesisTime}` !== document.body.dataset.genesis;
+    const wrong = status.behind || status.differences > 0 || Boolean(status.error);
+    if (replaced || wrong !== WARNED) location.reload();
+    onHeight(status.height);
+  }
 }
 
 // follow calls onBlock with the height and event of each new block, and onConnection when the stream opens or
 // breaks. Browsers reconnect and resume automatically, but give up if the server is down or the response is
-// not a stream. In that case, follow opens a new stream from the newest block, unless the session has ended.
+// not a stream. In that case, follow opens a new stream from the newest block.
 // `filter` is appended to the stream's query string.
 // A hidden tab has no stream, because over HTTP/1.1 six streams would use all of the browser's connections.
 function follow(onBlock, onConnection = () => {}, filter = "") {
@@ -133,13 +173,15 @@ function follow(onBlock, onConnection = () => {}, filter = "") {
     newest = Math.max(newest, Number(document.body.dataset.height));
     source = new EventSource(`${ROOT}/api/v1/events?after=${newest}${filter}`);
     source.addEventListener("open", () => onConnection(true));
-    source.addEventListener("block", (event) => onBlock((newest = Math.max(newest, Number(event.lastEventId))), event));
-    source.addEventListener("status", () => setTimeout(refreshBanners, 3000));
-    source.addEventListener("error", async () => {
+    source.addEventListener("block", (event) => {
+      recordContact("stream", true);
+      onBlock((newest = Math.max(newest, Number(event.lastEventId))), event);
+    });
+    source.addEventListener("status", () => checkStatusIn(RETRY_MS)); // the delay ignores brief changes
+    source.addEventListener("error", () => {
       onConnection(false);
-      const closed = source.readyState === EventSource.CLOSED;
-      const status = USER && (await request("/api/v1/status").catch(() => null));
-      if (closed && status?.status !== 401) setTimeout(connect, 3000);
+      checkStatusIn(0);
+      if (source.readyState === EventSource.CLOSED) setTimeout(connect, RETRY_MS);
     });
   };
   connect();
@@ -150,11 +192,14 @@ function follow(onBlock, onConnection = () => {}, filter = "") {
 
 // offerNewer shows a link above a list when new blocks arrive. The list itself does not change.
 function offerNewer(notice) {
-  follow((height) => {
-    const added = height - Number(document.body.dataset.height);
+  let added = 0;
+  const offer = (height) => {
+    added = Math.max(added, height - Number(document.body.dataset.height));
     notice.hidden = added === 0;
     notice.firstElementChild.textContent = `Show ${whole.format(added)} new ${added === 1 ? "block" : "blocks"}`;
-  });
+  };
+  follow(offer);
+  watchStatus(offer);
 }
 
 // inUse reports whether the user is pointing at a row, or has the focus or a selection in a part that would change.
@@ -198,17 +243,21 @@ function keepCurrent(bar) {
     connected = open;
     bar.hidden &&= !open;
   }, filter);
+  watchStatus();
   const refresh = async () => {
     fetched = Date.now();
     const response = await request(account ? `/accounts/${account}/overview` : `/overview${CUSTOMER ? location.search : ""}`);
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
     const usable = response.ok || "live" in page.body.dataset; // a missing account has a live 404 page
+    if (usable && page.body.dataset.genesis !== document.body.dataset.genesis) return location.reload();
     // Another user may have signed in from another tab. The staff's shared rendering names no user.
     if (usable && page.body.dataset.user !== (shared ? undefined : USER)) return location.reload();
     // The server shares its rendering between browsers, so the copy can be older than this page.
     const current = Number(page.body.dataset.height) >= Number(document.body.dataset.height);
+    recordContact("page", usable);
     if (!usable || !current || paused || inUse()) return;
     replaceParts(page);
+    currentAt = new Date(fetched);
     if (account && !document.querySelector("tr.new")) return;
     if (Date.now() - spoken > 10_000) { // more frequent announcements would drown out a screen reader
       spoken = Date.now();
@@ -217,14 +266,15 @@ function keepCurrent(bar) {
   };
   setInterval(async () => {
     const height = Number(document.body.dataset.height), held = paused || inUse();
-    const live = shared ? `Live, block ${whole.format(height)}` : "Live";
-    const text = held ? "Paused" : connected ? live : "Reconnecting…";
+    updateDue = newest > height;
+    const live = WARNED ? "Connected" : shared ? `Live, block ${whole.format(height)}` : "Live";
+    const text = held ? "Paused" : connected && !failing.size ? live : "Reconnecting…";
     if (status.textContent !== text) status.textContent = text;
-    bar.classList.toggle("paused", held || !connected);
+    bar.classList.toggle("paused", held || !connected || WARNED);
     if (held || document.hidden || Date.now() < due) return;
-    if (newest <= height && Date.now() - fetched < IDLE_REFRESH_MS) return;
+    if (newest <= height && Date.now() - fetched < (failing.has("page") ? RETRY_MS : IDLE_REFRESH_MS)) return;
     due = Infinity;
-    await refresh().catch(() => {}); // the next refresh tries again
+    await refresh().catch(() => recordContact("page", false)); // the next refresh tries again
     due = Date.now() + Math.min(IDLE_REFRESH_MS, Math.max(REFRESH_MS, BACKOFF * (Date.now() - fetched)));
   }, 250);
   document.getElementById("pause").addEventListener("click", (event) => {
@@ -237,7 +287,6 @@ function keepCurrent(bar) {
 // awaitTransaction reloads the page of a transaction that is not indexed, when its status changes. It polls, because
 // no event announces that a transaction has entered or left the mempool.
 function awaitTransaction({ hash, status }) {
-  const notice = document.getElementById("watching"), watching = "This page updates automatically.";
   const read = async () => {
     const response = await request(`/api/v1/transactions/${hash}/status?fields=status`);
     const body = await response.json(); // a proxy's own 502 is not JSON
@@ -247,10 +296,11 @@ function awaitTransaction({ hash, status }) {
     if (document.hidden) return document.addEventListener("visibilitychange", () => poll(REFRESH_MS), { once: true });
     const latest = await read().catch(() => null);
     if (latest && latest !== status) return location.reload();
-    notice.textContent = latest ? watching : "The explorer is not responding, so this page may be out of date.";
+    recordContact("page", Boolean(latest));
     setTimeout(poll, delay, Math.min(IDLE_REFRESH_MS, delay * 1.2));
   };
-  notice.textContent = watching;
+  document.getElementById("watching").textContent = "This page updates automatically.";
+  watchStatus();
   setTimeout(poll, REFRESH_MS / 2, REFRESH_MS);
 }
 
