@@ -50,7 +50,7 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	StatementParams
 	LastBlockParam
 	Version  string `query:"version" enum:"02,08" default:"08" doc:"The version of camt.053.001"`
-	Currency string `query:"currency" pattern:"^[A-Z]{3}$" example:"EUR" doc:"The currency code to write. Defaults to the asset's symbol if that is an ISO 4217 code, and otherwise to XXX, which has no decimals. Required if an amount has more decimals than the default or more than 18 digits, or if the symbol has three letters but is not an ISO 4217 code"`
+	Currency string `query:"currency" pattern:"^[A-Z]{3}$" example:"EUR" doc:"The currency code to write. Defaults to the symbol of the asset, or else of a deposit asset's reserve asset, if that is an ISO 4217 code, and otherwise to XXX, which has no decimals. Required if an amount has more decimals than the default or more than 18 digits, or if the default would be XXX and the symbol has three letters"`
 	IBAN     string `query:"iban" pattern:"^[A-Z0-9]{15,34}$" example:"DE89370400440532013000" doc:"An IBAN to write instead of the account ID, for importers that recognise an account only by its IBAN"`
 }) (*huma.StreamResponse, error) {
 	if err := addressbook.CheckIBAN(in.IBAN); in.IBAN != "" && err != nil {
@@ -60,8 +60,12 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
+	asset, err := s.q.Asset(ctx, f.Asset)
+	if err != nil {
+		return nil, err
+	}
 	c := &camt{statementFile: f, version: in.Version, mayRound: in.Currency != "", iban: in.IBAN}
-	c.currency = cmp.Or(in.Currency, defaultCurrency(f.Symbol))
+	c.currency = cmp.Or(in.Currency, defaultCurrency(asset))
 	if c.currencyDecimals = CurrencyDecimals(c.currency); c.currencyDecimals < 0 && in.Currency == "" {
 		return nil, c.needsCurrency(f.Symbol + " is not an ISO 4217 code, and some importers would reject it")
 	}

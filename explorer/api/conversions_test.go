@@ -49,7 +49,7 @@ func TestExportsHaveOneRowForAConversion(t *testing.T) {
 			" from Account " + alice + " to Account " + bob,
 	} {
 		var d camtDocument
-		if err := xml.Unmarshal(h.get(Prefix+"/accounts/"+account+"&currency=EUR&version=02").Body.Bytes(), &d); err != nil {
+		if err := xml.Unmarshal(h.get(Prefix+"/accounts/"+account+"&version=02").Body.Bytes(), &d); err != nil {
 			t.Fatal(err)
 		}
 		e := d.Statement.Entries[len(d.Statement.Entries)-1]

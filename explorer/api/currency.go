@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/tallystick/tallystick/explorer/query"
 )
 
 // currencies lists the codes of ISO 4217 by their number of decimals. Importers read a code that has no minor unit,
@@ -27,10 +29,14 @@ func CurrencyDecimals(code string) int {
 
 var threeLetters = regexp.MustCompile(`^[A-Z]{3}$`)
 
-// defaultCurrency returns the symbol if it has the form of a currency code, and otherwise ISO 4217's code for no currency.
-func defaultCurrency(symbol string) string {
-	if threeLetters.MatchString(symbol) {
-		return symbol
+// defaultCurrency returns the reserve asset's symbol for a deposit asset, if only that symbol is an ISO 4217 code.
+// Otherwise it returns the asset's symbol if that has the form of a currency code, or else the code for no currency.
+func defaultCurrency(a *query.Asset) string {
+	switch {
+	case a.Deposit != nil && CurrencyDecimals(a.Symbol) < 0 && CurrencyDecimals(a.Deposit.ReserveAsset.Symbol) >= 0:
+		return a.Deposit.ReserveAsset.Symbol
+	case threeLetters.MatchString(a.Symbol):
+		return a.Symbol
 	}
 	return "XXX"
 }
