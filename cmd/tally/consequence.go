@@ -80,7 +80,9 @@ func (a *acceptFlag) checkDraft(ctx context.Context, node *client.Client, body *
 	t := consequence.Transaction{Body: body}
 	if node != nil {
 		t = consequence.Simulate(ctx, node, body)
-		warnOfRejection(a.command, predictRejection(ctx, node, t))
+		if e := predictRejection(ctx, node, t); !awaitsAdmission(body, e) {
+			warnOfRejection(a.command, e)
+		}
 	}
 	t.SenderOnly, t.Proven = true, proven // a co-signer checks the expiry, which needs no node
 	findings := t.Assess(ctx, node)

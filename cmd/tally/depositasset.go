@@ -82,6 +82,11 @@ func isOnboarding(body *ledger.Body, progress *txfile.Progress, key crypto.Addre
 	return body.Op.Kind() == ledger.KindChooseDeposit && key == body.Sender && !progress.Exists(key) && len(progress.Unchecked()) == 0
 }
 
+// awaitsAdmission reports whether a draft is a choice that is rejected only because the bank has not created the account yet.
+func awaitsAdmission(body *ledger.Body, rejection *client.Error) bool {
+	return body.Op.Kind() == ledger.KindChooseDeposit && rejection != nil && rejection.LedgerCode == ledger.CodeUnknownSender
+}
+
 // hiddenText replaces an amount that the node does not show to a bound API key.
 const hiddenText = "hidden"
 

@@ -43,7 +43,7 @@ var commandHints = map[string]string{
 	ledger.CodeRecipientNotAdmitted.String(): "a registrar must first admit the account with `tally account admit`",
 	ledger.CodeKeylessRecipient.String():     "check the recipient's address; to pay out a hold, use `tally hold capture`",
 	ledger.CodeUnknownAsset.String():         "`tally asset list` shows the assets",
-	ledger.CodeLifetimeTooLong.String():      "use a shorter --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
+	ledger.CodeLifetimeTooLong.String():      lifetimeHint,
 	ledger.CodeLifetimeRequired.String():     "use --valid-for; if the transaction is already signed, keep its nonce (--nonce)",
 	ledger.CodeNotMember.String():            "send the transaction from a member's admin account; `tally member list` shows these accounts",
 	ledger.CodeMissingRole.String():          "`tally member show` shows the member's roles; to change them, use `tally proposal create --set-roles`",
@@ -52,14 +52,14 @@ var commandHints = map[string]string{
 	ledger.CodeReserveIsDeposit.String():     "pass that asset's reserve asset, which `tally asset show` shows",
 	ledger.CodeIssuerIsAdmin.String():        depositIssuerHint,
 	ledger.CodeBankCannotReceive.String():    "try again later, or ask the payee to choose another bank",
-	ledger.CodeBankCannotSettle.String():     "the bank must be active, and have enough uncommitted reserves; `tally asset show` shows them",
+	ledger.CodeBankCannotSettle.String():     "ask the payer's bank, which must be active and have enough uncommitted reserves",
 	ledger.CodeAssetPaused.String():          "use `tally asset resume`, or `tally proposal create --resume` if the members paused the asset",
 	ledger.CodeAssetNotPaused.String():       "`tally asset show` shows whether the issuer or the members paused the asset",
 	ledger.CodeCapExceeded.String():          "`tally asset show` shows the cap and the current supply",
 	ledger.CodeAssetHasHolds.String():        "`tally asset show` counts the open holds, and `tally asset history` lists them",
 	ledger.CodeAccountHasBalances.String():   "`tally account show` lists the balances",
 	ledger.CodeAccountHasHolds.String():      "`tally account show` counts the open holds, and `tally account history` lists them",
-	ledger.CodeRecipientNotApproved.String(): "the issuer must first approve the recipient with `tally asset approve`",
+	ledger.CodeRecipientNotApproved.String(): chooseBankHint,
 	ledger.CodeRecipientFrozen.String():      frozenHint,
 	ledger.CodeSourceFrozen.String():         frozenHint,
 	ledger.CodeBalanceFrozen.String():        "`tally account show` shows the frozen amount; the issuer can change it with `tally asset freeze-balance`",
@@ -100,6 +100,16 @@ var commandHints = map[string]string{
 	ledger.CodeLimitExceeded.String(): fmt.Sprintf("the limits are %d bytes per memo, %d bytes per reference "+
 		"and %d legs per transaction", ledger.MaxMemoBytes, ledger.MaxReferenceBytes, ledger.MaxLegs),
 }
+
+const lifetimeHint = "use a --valid-for within maxMultiPartyLifetime, which is 7 days by default (see `tally proposal params`); " +
+	"if the transaction is already signed, keep its nonce (--nonce)"
+
+// The hints for recipientNotApproved. In a payment, an approval could make a bank take on another bank's customer.
+const (
+	approveHint    = "the issuer must first approve the recipient with `tally asset approve`"
+	chooseBankHint = "for a deposit asset, the recipient may first need to choose its bank with `tally account choose-deposit`, " +
+		"because a bank approves only its own customers; otherwise, " + approveHint
+)
 
 const frozenHint = "the issuer can lift the freeze with `tally asset unfreeze`; " +
 	"in a payment between banks, `tally asset holder` shows which bank's deposit asset has the freeze"
@@ -176,15 +186,22 @@ var kindHints = map[ledger.Kind]map[string]string{
 	ledger.KindUnfreezeHolder: delegateHints("unfreeze"),
 	ledger.KindFreezeBalance:  delegateHints("freeze, or unfreeze to lower the amount"),
 	ledger.KindCreateDeposit:  {ledger.CodeUnauthorized.String(): cosignHelp("the admin account of the sender's member")},
-	ledger.KindChooseDeposit:  {client.NameNotFound: "to sign a choice before the bank has admitted the account, use --build"},
-	ledger.KindClawback:       {ledger.CodeInvalidField.String(): "--holder and --to (by default the issuer) must differ, and --reason must be positive"},
 	ledger.KindCreateHold:     {ledger.CodeInvalidField.String(): "payer, payee and arbiter must differ, and none can be the zero address"},
 	ledger.KindChangeIssuer:   {ledger.CodeInvalidField.String(): "the new issuer must be another account"},
+	ledger.KindClawback: {
+		ledger.CodeInvalidField.String():         "--holder and --to (by default the issuer) must differ, and --reason must be positive",
+		ledger.CodeRecipientNotApproved.String(): approveHint, // a clawback never converts
+	},
+	ledger.KindChooseDeposit: {
+		client.NameNotFound:                      "to sign a choice before the bank has admitted the account, use --build",
+		ledger.CodeRecipientNotApproved.String(): "the chosen bank must first approve the account with `tally asset approve`",
+	},
 	ledger.KindTransferFrom: {
 		ledger.CodeInsufficientBalance.String(): "an allowance does not reserve funds: try again when the owner's balance covers the amount",
 		"reasonWithheld":                        "ask the allowance's owner to check that its balance covers the amount, and is not frozen",
 	},
 	ledger.KindIssue: {
+		ledger.CodeRecipientNotApproved.String(): approveHint, // an issue never converts
 		ledger.CodeNotIssuer.String(): "pass the issuer's key with --from or, to use an allowance, " +
 			"the issuer's address with --owner; `tally asset show` shows the issuer",
 	},

@@ -181,6 +181,25 @@ func (p *payCommand) repeatsFirst(hint string) string {
 	return "first delete each REPEATED row that is not a separate payment; " + hint
 }
 
+// withheldHint says how to end the run's transactions for rows that have been paid by other means. Until then, no flag
+// can finish the run.
+func withheldHint(withheld []*ledger.Tx) string {
+	var last ledger.UnixTime
+	for _, tx := range withheld {
+		last = max(last, tx.ValidUntil)
+	}
+	nonces := joinItems(withheld[:min(len(withheld), maxRowsShown)], " and ", func(tx *ledger.Tx) string { return fmt.Sprint("nonce ", tx.Nonce) })
+	if len(withheld) > maxRowsShown {
+		nonces += ", among others"
+	}
+	signed := "this run has already signed " + countOf(len(withheld), "transaction") + " for the matching rows, which could still pay them again"
+	cancel := "cancel " + nonces + " (docs/reference/retries.md#cancelling)"
+	if slices.ContainsFunc(withheld, func(tx *ledger.Tx) bool { return tx.ValidUntil == 0 }) {
+		return signed + " at any time; " + cancel
+	}
+	return signed + " until " + describe.UTC(uint64(last)) + "; wait until then, or " + cancel
+}
+
 // obstacle returns the finding of a review that prevents the run from paying, or nil.
 func (p *payCommand) obstacle(review *payrun.Review) error {
 	f, unfinished := p.flags, !review.Unfinished.IsZero()
@@ -215,6 +234,9 @@ func (p *payCommand) obstacle(review *payrun.Review) error {
 		}
 		if unfinished && !f.recent(review.Unfinished) {
 			hint += ", or add --restart if the file is a new set of payments"
+		}
+		if len(review.Withheld) > 0 {
+			hint = withheldHint(review.Withheld) + "; then " + f.toSkip(review) + " to pay only the other rows"
 		}
 		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")),
 			p.draftFirst(review, p.repeatsFirst(hint)))
@@ -272,8 +294,14 @@ func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
 		code, hint = exitRefused, "correct the cause and "+again
 	}
 	if row, is := errors.AsType[*payrun.RowError](stopped); is && row.Code == ledger.CodeBankCannotSettle {
-		return &failure{code: code, name: row.Code.String(), err: errors.New(summary),
-			hint: "ask the payer's bank when it can settle with other banks, for example after adding reserves; then " + again}
+		hint = "ask the payer's bank when it can settle with other banks, for example after adding reserves; then " + again
+		if count[payrun.Unknown] > 0 {
+			hint = "do not pay an unknown row by other means, because its transaction stays valid until it expires (--valid-for); " + hint
+		}
+		return &failure{code: code, name: row.Code.String(), err: errors.New(summary), hint: hint}
+	}
+	if len(review.Withheld) > 0 {
+		hint = withheldHint(review.Withheld) + "; then " + again
 	}
 	return exitError(code, errors.New(summary), hint)
 }

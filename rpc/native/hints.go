@@ -16,6 +16,7 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeNonceTooLow:      "the transaction may have been paid earlier; " + askOutcome,
 	ledger.CodeNonceTooHigh:     "the node may be lagging, and the nonce can become usable later: resend the same bytes, and " + askOutcome,
 	ledger.CodeExpired:          "signing again with a later validUntil (Unix seconds) and the same nonce is safe; " + askOutcome,
+	ledger.CodeLifetimeTooLong:  "the limit is maxMultiPartyLifetime, which is 7 days by default; ledger_getParams returns it",
 	ledger.CodeInvalidSignature: "a signature is 65 bytes, r ‖ s ‖ v, with low s",
 	ledger.CodeUnauthorized: "sign the result of ledger_typedData for exactly this transaction, " +
 		"with the keys of the sender and of every paying account; under an allowance, only the sender signs",
@@ -32,6 +33,8 @@ var Hints = map[ledger.Code]string{
 	ledger.CodeRecoveryPending:   "ledger_getMember returns the pending recovery",
 	ledger.CodeGrowthLimit:       "ledger_getParams returns the limit; payments between existing balances still succeed",
 
+	ledger.CodeRecipientNotApproved: "in a payment of a deposit asset, the recipient may first need to choose its bank (chooseDeposit), " +
+		"because a bank approves only its own customers",
 	ledger.CodeRecipientFrozen:  "ledger_getHolder shows the freeze; in a payment between banks, check the recipient in both banks' deposit assets",
 	ledger.CodeSourceFrozen:     "ledger_getHolder shows the freeze; in a payment between banks, check the payer in both banks' deposit assets",
 	ledger.CodeReserveIsDeposit: "use that asset's own reserve asset, which ledger_getDeposit returns",

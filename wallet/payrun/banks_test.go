@@ -141,6 +141,28 @@ func TestRunStopsWhenTheReserveRunsOutAndResumes(t *testing.T) {
 	o.wantCredited(b, 30)
 }
 
+func TestRowThatWasPaidSeparatelyIsSkippedOnceItsTransactionHasExpired(t *testing.T) {
+	o := newOffice(t)
+	a, b := o.newBank(100), o.newBank(1)
+	plan := o.planAcross(a, b, "INV-1")
+	o.send, o.validFor = loseRequest, time.Nanosecond
+	o.pay(plan, Stop, map[Status]int{Unknown: 1})
+	first := o.signed[0]
+	passTime(uint64(first.ValidUntil))
+	separate := ledger.Body{Sender: plan.Payer, Nonce: first.Nonce + 1, Op: plan.Transfer(plan.AllRows())}
+	must(devnetNode.ResumePayment(t.Context(), must(devnetNode.SignPayment(t.Context(), separate, o.signer)).Raw))
+
+	o.send, o.noOutcomes = nil, true // the run cannot learn of the expiry yet
+	run, review := o.review(plan, Skip)
+	run.Close()
+	if len(review.Resend) > 0 || len(review.Withheld) != 1 || review.Withheld[0].Hash != first.Hash {
+		t.Fatalf("the review resends %v, and withholds %v", review.Resend, review.Withheld)
+	}
+	o.noOutcomes = false
+	o.pay(plan, Skip, map[Status]int{Skipped: 1})
+	o.wantCredited(b, 1)
+}
+
 func TestCheckNamesTheRowsWhoseBankCannotReceive(t *testing.T) {
 	o := newOffice(t)
 	a, b := o.newBank(100), o.newBank(1)

@@ -164,6 +164,9 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 		if err == nil && size == 1 && code == ledger.CodeSourceFrozen {
 			byPayeesBank, reason, err = c.frozenByPayeesBank(ctx, asset.Address)
 		}
+		if err == nil && size == 1 && code == ledger.CodeRecipientNotApproved {
+			reason, err = c.notApprovedReason(ctx, asset.Address, reason)
+		}
 		switch {
 		case err != nil:
 			return err
@@ -195,6 +198,14 @@ func (c *checker) frozenByPayeesBank(ctx context.Context, asset crypto.Address) 
 		return true, "the payer's bank or the recipient's bank has frozen the payer", nil
 	}
 	return err == nil && !holder.Frozen, "the recipient's bank has frozen the payer", err
+}
+
+// notApprovedReason replaces the ledger's reason for a deposit asset, whose bank must not approve another bank's customer.
+func (c *checker) notApprovedReason(ctx context.Context, asset crypto.Address, reason string) (string, error) {
+	if reserveAsset, err := reserveAssetOf(ctx, c.node, asset); err != nil || reserveAsset.IsZero() {
+		return reason, err
+	}
+	return "the recipient may need to choose its bank (`tally account choose-deposit`); otherwise, its own bank must approve it", nil
 }
 
 func concernsPayee(code ledger.Code) bool {

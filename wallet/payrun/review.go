@@ -130,6 +130,9 @@ type Review struct {
 	SpenderOnly bool
 	// Resend lists the rows whose journaled transactions Pay will send again.
 	Resend []int
+	// Withheld lists the run's transactions that Pay will not send again, because a row matches another payment. Each can
+	// still be applied until it expires or its nonce is spent, and only then can its rows be skipped.
+	Withheld []*ledger.Tx
 }
 
 // Review brings the results up to date, marks duplicates, and checks the remaining rows against the ledger.
@@ -354,7 +357,11 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	stopped := slices.DeleteFunc(unsigned, func(row int) bool { return r.Results[row].Status != Duplicate })
 	review.OnlyDrafts = len(stopped) > 0 && !slices.ContainsFunc(stopped, func(row int) bool { return matches[row].nonce == nil })
 	r.unresolved = slices.DeleteFunc(r.unresolved, func(a *attempt) bool {
-		return slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] })
+		if !slices.ContainsFunc(a.rows, func(row int) bool { return withheld[row] }) {
+			return false
+		}
+		review.Withheld = append(review.Withheld, a.tx)
+		return true
 	})
 	return s.checkCoverage()
 }
