@@ -17,7 +17,7 @@ func checklist(t *testing.T) string {
 	t.Helper()
 	names := []string{
 		"genesis", "asset", "issuer", "validators", "retention", "admin", "key_copy", "api", "api_keys",
-		"health", "can_stop", "backup", "monitoring", "payment", "receipt", "audit",
+		"health", "can_stop", "backup", "monitoring", "payment", "receipt", "audit", "reserve", "conversion",
 	}
 	blocks := commands(t, "../../docs/network/go-live.md")
 	if len(blocks) != len(names) {
@@ -26,7 +26,9 @@ func checklist(t *testing.T) string {
 	examples := strings.NewReplacer(
 		"/srv/tally", "bank-a", "/mnt/", "mnt/", "/etc/prometheus/", "", "node.bank-a.example:8545", "127.0.0.1:4201",
 		"127.0.0.1:9464", "127.0.0.1:4301", "ISSUER-ADDRESS", "$BANK_A", "ADMIN-ADDRESS", "$BANK_A", "PAYEE-ADDRESS", "$BANK_A",
-		"PAYER-KEYS", "bank-b/keys --yes", "TRANSACTION-HASH", "$HASH",
+		"PAYER-KEYS", "bank-b/keys --yes", "TRANSACTION-HASH", "$HASH", "BANK-ISSUER-ADDRESS", "$ISSUER_A",
+		"CUSTOMER-KEYS", "customer-A --yes", "OTHER-BANKS-CUSTOMER", "$CUSTOMER_B", "https://explorer.bank-a.example", "http://127.0.0.1:4401",
+		"period=today", "from=2020-01-01", // a day can end during the test
 	)
 	rules, err := filepath.Abs("../../deploy/alerts.yml")
 	if err != nil {

@@ -41,3 +41,34 @@ shows payment 0 "$HASH"
 tally account show "$BANK_A" --home bank-a | grep -E '^EUR +12\.35$'
 shows receipt 0 "$BANK_A" '0\.01 EUR'
 shows audit 0 'The chain is valid' 'EUR +1,?000\.00 of 1,?000\.00'
+
+# Bank B's admin account, which has a single key, sponsors both deposit assets.
+as() {
+	keys=$1
+	shift
+	tally "$@" --keys "$keys" --yes --rpc "$RPC"
+}
+new_key() { tally key new --light --keys "$1" | grep -oE '0x[0-9a-fA-F]{40}' | head -n 1; }
+for bank in A B; do
+	issuer=$(new_key issuer-$bank) customer=$(new_key customer-$bank)
+	eval "ISSUER_$bank=$issuer CUSTOMER_$bank=$customer"
+	as bank-b/keys account admit "$issuer"
+	as bank-b/keys account admit "$customer"
+	as issuer-$bank asset create --symbol EUR$bank --name Deposit --deposit-of EUR --build create-$bank.json
+	as issuer-$bank tx sign create-$bank.json
+	as bank-b/keys tx sign create-$bank.json
+	tally tx send create-$bank.json --rpc "$RPC"
+	as issuer-$bank asset approve EUR$bank "$customer"
+done
+as customer-B account choose-deposit EURB
+as bank-b/keys transfer --to "$ISSUER_A" --asset EUR --amount 5
+as issuer-A asset issue --asset EURA --amount 1 --to "$CUSTOMER_A"
+as issuer-A allowance grant --spender "$BANK_B" --purpose freeze --asset EURA --amount 1 --any-payee --expires-in 90d
+shows reserve 0 '^uncommitted +5$' "^spender +$BANK_B" '^expir'
+
+tally explorer --rpc "$RPC" --db explorer.db --listen 127.0.0.1:4401 --keys-file bank-a/apikeys.toml 2>explorer.log &
+explorer=$!
+shows_conversion() { kill -0 $explorer || exit 1; shows conversion 0 'Reserves of 0\.01 EUR' 'received 0\.01 EURB' '"paidOut": ?"1"'; }
+eventually shows_conversion
+kill $explorer
+wait $explorer
