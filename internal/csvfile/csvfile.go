@@ -7,6 +7,7 @@
 package csvfile
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,6 +23,9 @@ const (
 	MaxFileBytes = 32 << 20
 	MaxRows      = 100_000
 )
+
+// ErrTooManyRows ends the message of an error for a file that has too many rows.
+var ErrTooManyRows = errors.New("split it")
 
 // Column describes a column that the caller needs. Headers match regardless of case, accents, spaces, punctuation
 // and a remark in brackets.
@@ -98,12 +102,12 @@ func Read(path string, columns []Column, mapping Mapping) (*Table, error) {
 // Parse reads a table. It returns an error if data is too large, is not text, or has no usable header. A table
 // without rows is not an error.
 func Parse(data []byte, columns []Column, mapping Mapping) (*Table, error) {
-	return ParseEncoded(data, nil, columns, mapping)
+	return ParseEncoded(data, nil, columns, mapping, MaxRows)
 }
 
 // ParseEncoded is like Parse, for data in an encoding that the user has named. If named is nil, data must be in an
-// encoding that textfile.Decode accepts.
-func ParseEncoded(data []byte, named encoding.Encoding, columns []Column, mapping Mapping) (*Table, error) {
+// encoding that textfile.Decode accepts. It stops with ErrTooManyRows after maxRows rows.
+func ParseEncoded(data []byte, named encoding.Encoding, columns []Column, mapping Mapping, maxRows int) (*Table, error) {
 	text, err := decode(data, named)
 	if err != nil {
 		return nil, err
@@ -114,7 +118,7 @@ func ParseEncoded(data []byte, named encoding.Encoding, columns []Column, mappin
 	}
 	t := &Table{Units: h.units, header: h}
 	t.readTitle(h)
-	if err := t.readRows(h); err != nil {
+	if err := t.readRows(h, maxRows); err != nil {
 		return nil, err
 	}
 	t.Notes = append(t.Notes, ignoredNote(t.Ignored)...)
@@ -147,12 +151,12 @@ func (t *Table) readTitle(h *header) {
 	}
 }
 
-func (t *Table) readRows(h *header) error {
+func (t *Table) readRows(h *header, maxRows int) error {
 	rows, hasText := 0, make([]bool, len(h.names))
 	ragged := sync.OnceValue(h.hasRaggedRows)
 	for r := range h.body.records() {
-		if rows++; rows > MaxRows {
-			return fmt.Errorf("the file has more than %d rows: split it", MaxRows)
+		if rows++; rows > maxRows {
+			return fmt.Errorf("the file has more than %d rows: %w", maxRows, ErrTooManyRows)
 		}
 		if cause := h.check(r, ragged); cause != "" {
 			t.Problems = append(t.Problems, Problem{r.line, cause})

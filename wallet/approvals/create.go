@@ -67,6 +67,11 @@ func newDraft(f *txfile.File) draft {
 // add stores a new draft. If a draft has the same body or matches the function `earlier`, add returns that draft instead.
 // `earlier` is nil for a file or a cancellation. These can share the nonce of a withdrawn draft, and so replace it.
 func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (draft, error) {
+	return s.addWith(ctx, d, earlier, s.store.put)
+}
+
+// addWith is like add, but stores the draft with put, which it calls under the store's lock once nothing refuses the draft.
+func (s *Service) addWith(ctx context.Context, d draft, earlier func(draft) bool, put func(draft) error) (draft, error) {
 	body := &d.File.Body
 	if err := checkOperation(ctx, body); err != nil {
 		return d, err
@@ -87,11 +92,13 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 			open++
 		}
 	}
-	const otherNonce = "unless that is the same payment or an earlier version of it, " +
-		"submit the form again, or build the file again with a nonce from `tally approvals nonce`"
+	const unlessSame = "unless that is the same payment or an earlier version of it, "
+	const otherNonce = unlessSame + "build the file again with a nonce from `tally approvals nonce`"
 	switch {
 	case d.Cancels != nil: // it shares a nonce by design
-	case holder.File != nil && holder.active() && earlier == nil:
+	case holder.File != nil && (earlier != nil || d.Upload != nil):
+		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; %ssubmit the form again", body.Nonce, holder.ID, unlessSame)
+	case holder.File != nil && holder.active():
 		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; "+
 			"to replace that draft, withdraw it and submit this file again; %s", body.Nonce, holder.ID, otherNonce)
 	case holder.File != nil:
@@ -99,7 +106,7 @@ func (s *Service) add(ctx context.Context, d draft, earlier func(draft) bool) (d
 	case open >= maxOpen:
 		return d, reject(http.StatusTooManyRequests, "the service already has %d open drafts: sign or cancel some, or wait until they expire", maxOpen)
 	}
-	return d, s.store.put(d)
+	return d, put(d)
 }
 
 // build creates a draft with a free nonce, unless a draft matches the function `earlier`. It then returns that draft.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
@@ -87,6 +88,9 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 				continue
 			}
 			lines = append(lines, rowText(describe.RowOfLeg(op, r.Leg), r))
+			for _, id := range r.Others {
+				facts = append(facts, r.Leg, id, stalled[id])
+			}
 			for r := &r; r != nil; r = r.Also {
 				if r.Draft != nil {
 					facts = append(facts, r.Leg, r.Draft, stalled[*r.Draft])
@@ -111,12 +115,21 @@ func reasonOf(r payrun.Resemblance) string {
 	return r.Reason
 }
 
-func rowText(number int, r payrun.Resemblance) string {
-	text := fmt.Sprintf("row %d: %s", number, reasonOf(r))
+// reasonsOf describes all the payments that a row repeats.
+func reasonsOf(r payrun.Resemblance) []string {
+	reasons := []string{reasonOf(r)}
 	if r.Also != nil {
-		text += "\n" + rowText(number, *r.Also)
+		reasons = append(reasons, reasonOf(*r.Also))
 	}
-	return text
+	if count := uint64(len(r.Others)); count > 0 {
+		reasons = append(reasons, "it also matches "+describe.Count(count, "more transaction or draft", "more transactions or drafts"))
+	}
+	return reasons
+}
+
+func rowText(number int, r payrun.Resemblance) string {
+	prefix := fmt.Sprintf("row %d: ", number)
+	return prefix + strings.Join(reasonsOf(r), "\n"+prefix)
 }
 
 // gapFindings returns a finding for an incomplete check. Like the journals of `tally pay`, the drafts make up for the

@@ -62,7 +62,9 @@ func (p *page) serveForm(w http.ResponseWriter, load func(), post func(*http.Req
 // formQuery returns the parameters that identify a request's form. It omits all others, so that a link cannot accept a finding.
 func formQuery(r *http.Request) url.Values {
 	query := r.URL.Query()
-	maps.DeleteFunc(query, func(name string, _ []string) bool { return name != "form" && name != "account" && name != "same" })
+	maps.DeleteFunc(query, func(name string, _ []string) bool {
+		return !slices.Contains([]string{"form", "account", "same", "replaces"}, name)
+	})
 	return query
 }
 

@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -77,7 +78,8 @@ type page struct {
 	Draft     *summary
 	List      *listing
 	Keys      *keyForm
-	Problems  []string // of an uploaded file
+	Problems  []string      // of an uploaded file
+	Corrects  []crypto.Hash // the open drafts that the uploaded file overlaps, and could replace
 	Proposals []wire.Proposal
 }
 
@@ -211,6 +213,9 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 	}
 	if s.Closed != "" {
 		s.Status = "voting closed"
+		if strings.HasPrefix(s.Closed, alreadyVoted) {
+			s.Status = "already voted"
+		}
 		return s, nil
 	}
 	s.Held = d.active() && s.Progress.Complete && !s.Sending

@@ -140,6 +140,10 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	}
 	var oldKeys *keySet
 	if d.File.Body.Op.Kind() == ledger.KindSetKeys {
+		// The keys are the old ones only if the draft is still open after they were read.
+		if current, err := s.refresh(ctx, d); err != nil || current.Outcome != "" {
+			return err
+		}
 		oldKeys = keysOf(progress.Accounts[0])
 	}
 	// This update orders the attempt against a withdrawal: either the withdrawal sees Sent, or nothing is sent.

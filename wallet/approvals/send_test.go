@@ -1,9 +1,17 @@
 package approvals
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync/atomic"
 	"testing"
+
+	"github.com/tallystick/tallystick/client"
 )
 
 // isRequested reports whether the service has an active request to send the draft. The test must have only one draft.
@@ -42,4 +50,29 @@ func TestDecliningADraftStopsItsSubmissionEvenIfNoMoreReasonsFit(t *testing.T) {
 	if f.isRequested() {
 		t.Error("the service still sends the draft")
 	}
+}
+
+func TestKeyChangeThatIsCommittedDuringARetryKeepsItsOldKeys(t *testing.T) {
+	f := newManualFixture(t)
+	var commit atomic.Pointer[[]byte] // a transaction that is committed just before the service reads the keys
+	forward := httputil.NewSingleHostReverseProxy(must(url.Parse(f.startProxy())))
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body := must(io.ReadAll(r.Body))
+		if bytes.Contains(body, []byte("Authority")) && commit.Load() != nil {
+			must(node.SubmitAndWait(t.Context(), *commit.Swap(nil)))
+		}
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		forward.ServeHTTP(w, r)
+	}))
+	defer proxy.Close()
+	f.template.Node = must(client.Dial(t.Context(), proxy.URL))
+	f.restart()
+	form := fmt.Sprintf("threshold=2&key1=%s&key2=%s&key3=%s", f.keys[0].Address(), f.keys[1].Address(), newKey().Address())
+	change := f.expect(f.request("POST", "/keys?form="+f.openForm(), form), http.StatusSeeOther, "").url
+	f.sign(change, f.keys[:2]...)
+	f.holds.Store(true)
+	_ = f.service.advance(t.Context(), f.service.store.list()[0]) // its submission is delayed
+	commit.Store(new(must(f.file(change).Raw(node.Network()))))
+	_ = f.service.advance(t.Context(), f.service.store.list()[0])
+	f.expect(f.words(change), http.StatusOK, "Removed")
 }

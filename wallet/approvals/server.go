@@ -173,7 +173,11 @@ func (s *Service) endpoint(scope apikey.Scopes, h handler) http.HandlerFunc {
 		case isAPI:
 			r.Body = http.MaxBytesReader(w, r.Body, txfile.MaxBytes)
 		case r.URL.Path == uploadPath && r.Method == http.MethodPost:
-			err = parseUpload(w, r)
+			var release func()
+			if release, err = s.awaitUploadSlot(r.Context()); err == nil {
+				defer release()
+				err = parseUpload(w, r)
+			}
 		default:
 			if r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes); r.ParseForm() != nil {
 				err = reject(http.StatusBadRequest, "the request is malformed or too large")

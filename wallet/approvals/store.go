@@ -79,7 +79,8 @@ type store struct {
 	dir  string
 	stop func(cause error) // stops the service
 
-	uploads sync.Mutex // held from the search for an upload's draft until that draft is stored
+	uploads     sync.Mutex // held from parsing an uploaded file until its draft is stored
+	uploadSlots sync.Map   // a semaphore for each API key's name
 
 	mu      sync.Mutex // guards the fields below, and the directory
 	drafts  map[crypto.Hash]draft

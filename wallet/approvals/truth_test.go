@@ -3,6 +3,7 @@ package approvals
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"regexp"
 	"strings"
@@ -136,4 +137,14 @@ func TestErrorsCountPaymentsFromOne(t *testing.T) {
 	f.expect(f.submit(file), http.StatusOK, "")
 	f.expect(f.words(pathOf(file)), http.StatusOK, "(payment 2, payer ")
 	f.lacks(f.expect(f.submitForm(f.openForm(), f.form("5000")), http.StatusUnprocessableEntity, "(payment 1, payer "), "legs[")
+}
+
+func TestVoteOfAMemberThatHasVotedDoesNotSayThatVotingHasClosed(t *testing.T) {
+	d := newDirector(t)
+	d.draftYes()
+	p := d.service.newPage(httptest.NewRequest("GET", "/", nil), "", "")
+	must(p.proposal(d.proposal)).Status = ledger.ProposalOpen.String() // as if the network had more members
+	if status := must(p.summarise(d.service.store.list()[0], 1)).Status; status != "already voted" {
+		t.Errorf("the status is %q", status)
+	}
 }

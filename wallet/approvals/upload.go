@@ -21,9 +21,9 @@ import (
 // An upload is `tally pay --atomic --build`, with the journals in the service's directory. They add to the service's
 // duplicate check what the drafts lack: invoice texts, and the files whose drafts have been deleted.
 //
-// The journal is written before the draft, so no draft can be paid without one. A crash between the two leaves a journal
-// whose draft nobody has seen. The next upload of those rows takes over its nonce, which is safe even if that draft exists
-// somewhere, because only one transaction with a nonce can be paid.
+// The journal is written after every check and before the draft, so a refused upload has none, and no draft can be paid
+// without one. A crash between the two leaves a journal whose draft nobody has seen. The next upload of those rows takes over
+// its nonce, which is safe even if that draft exists somewhere, because only one transaction with a nonce can be paid.
 
 // earlierUpload is the finding for the rows that only the journals show to be repeats.
 const earlierUpload = "earlierUpload"
@@ -32,6 +32,15 @@ const earlierUpload = "earlierUpload"
 type upload struct {
 	Name  string   `json:"name"`
 	Notes []string `json:"notes,omitempty"` // what the approvers should read before signing
+	// Invoices is a digest of the rows' invoice texts, or empty if they have none.
+	Invoices string `json:"invoices,omitempty"`
+}
+
+// hasFile reports whether the draft has the payments of a file. Like `tally pay`, it ignores invoice texts that only one
+// of the two has.
+func (d draft) hasFile(file *paymentFile, body ledger.Body) bool {
+	otherInvoices := d.Upload != nil && d.Upload.Invoices != "" && file.Invoices != "" && d.Upload.Invoices != file.Invoices
+	return !otherInvoices && d.does(body.Sender, body.Op)
 }
 
 func (s *Service) uploadForm(w http.ResponseWriter, r *http.Request) error {
@@ -41,9 +50,15 @@ func (s *Service) uploadForm(w http.ResponseWriter, r *http.Request) error {
 
 // Replaceable returns the withdrawn payments whose nonce an upload can take over.
 func (p *page) Replaceable() []draft {
-	return slices.DeleteFunc(p.store.list(), func(d draft) bool {
-		return d.Outcome != "" || !d.Withdrawn || d.File.Body.Op.Kind() != ledger.KindTransfer
+	drafts := p.store.list()
+	return slices.DeleteFunc(slices.Clone(drafts), func(d draft) bool {
+		taken := func(other draft) bool { return other.sharesNonce(d) && !other.canShareNonce() }
+		return d.Outcome != "" || !d.Withdrawn || d.File.Body.Op.Kind() != ledger.KindTransfer || slices.ContainsFunc(drafts, taken)
 	})
+}
+
+func (d draft) sharesNonce(other draft) bool {
+	return d.holds(other.File.Body.Sender, other.File.Body.Nonce)
 }
 
 // Same returns the draft that the clerk has asked to repeat, or nil.
@@ -61,6 +76,8 @@ func (p *page) postUpload(r *http.Request, d draft) (draft, error) {
 	if err != nil {
 		return d, err
 	}
+	p.store.uploads.Lock() // already now, because parsing needs much more memory than the file
+	defer p.store.uploads.Unlock()
 	file, err := p.readUpload()
 	if err != nil {
 		return d, err
@@ -69,36 +86,31 @@ func (p *page) postUpload(r *http.Request, d draft) (draft, error) {
 	if err := checkOperation(r.Context(), &body); err != nil {
 		return d, err
 	}
-	p.store.uploads.Lock()
-	defer p.store.uploads.Unlock()
 	if d, err := p.store.find(func(d draft) bool { return d.Form == r.Form.Get("form") }); err == nil {
-		if !d.does(body.Sender, body.Op) {
+		if !d.hasFile(file, body) {
 			err = errFormUsed
 		}
 		return d, err
 	}
-	var accepted []string
-	if file.confirmed {
-		accepted = append(accepted, repeatedRows)
-	}
+	old, noOld := p.store.find(func(d draft) bool { return d.ID.String() == p.field("replaces") })
 	same, missing := p.store.find(func(d draft) bool {
 		payable := d.Outcome != wire.OutcomeFailed || d.Replaced == samePayment
-		replaced := d.canShareNonce() && d.ID.String() == p.field("replaces")
-		return payable && d.does(body.Sender, body.Op) && !replaced
+		replaced := noOld == nil && d.canShareNonce() && d.sharesNonce(old)
+		return payable && d.hasFile(file, body) && !replaced
 	})
-	if missing == nil {
-		// The consent names the newest such draft, so it is spent once it has created a newer one.
-		if p.field("repeats") != same.ID.String() {
-			same.notice = url.Values{"uploaded": {"before"}}
-			return same, nil
-		}
-		accepted = append(accepted, duplicates, reusedReference, earlierUpload)
+	switch {
+	case missing != nil:
+		return p.draftUpload(file, body, nil)
+	case p.field("repeats") == same.ID.String(): // the newest such draft, so the consent is spent once it has created a newer one
+		return p.draftUpload(file, body, &same)
 	}
-	return p.draftUpload(file, body, accepted)
+	same.notice = url.Values{"uploaded": {"before"}}
+	return same, nil
 }
 
 // draftUpload checks a file against earlier payments, and stores its journal and its draft. body lacks its nonce.
-func (p *page) draftUpload(file *paymentFile, body ledger.Body, accepted []string) (d draft, err error) {
+// repeated is the draft that the clerk has agreed to repeat, or nil.
+func (p *page) draftUpload(file *paymentFile, body ledger.Body, repeated *draft) (d draft, err error) {
 	ctx := p.Request.Context()
 	shared, err := p.replacedNonce(body.Sender)
 	if err != nil {
@@ -123,16 +135,20 @@ func (p *page) draftUpload(file *paymentFile, body ledger.Body, accepted []strin
 	}
 	d = newDraft(&txfile.File{Network: p.Node.Network(), Body: body})
 	d.Form = p.Request.Form.Get("form")
-	if err = p.admitUpload(&d, file, run, accepted); err != nil {
-		if run.nonce == nil {
-			p.reservations(body.Sender).Shared().Release(body.Sender, body.Nonce)
-		}
-		return d, err
+	journaled := false
+	if err = p.admitUpload(&d, file, run, repeated); err == nil {
+		d, err = p.addWith(ctx, d, nil, func(d draft) error {
+			journaled = true
+			if err := run.RecordDraft(body); err != nil {
+				return err
+			}
+			return p.store.put(d)
+		})
 	}
-	if err := run.RecordDraft(body); err != nil {
-		return d, err
+	if !journaled && run.nonce == nil {
+		p.reservations(body.Sender).Shared().Release(body.Sender, body.Nonce)
 	}
-	return p.add(ctx, d, nil)
+	return d, err
 }
 
 // replacedNonce returns the nonce of the withdrawn draft that the form replaces, or nil if it replaces none.
@@ -145,7 +161,8 @@ func (p *page) replacedNonce(payer crypto.Address) (*ledger.Nonce, error) {
 			return new(d.File.Body.Nonce), nil
 		}
 	}
-	return nil, reject(http.StatusConflict, "only a withdrawn draft of the same payer can be replaced, and only until it is paid or has failed")
+	return nil, reject(http.StatusConflict, "only a withdrawn draft of the same payer can be replaced, "+
+		"and only until it is paid, has failed or has an open replacement; look for it in the list of drafts")
 }
 
 // uploadRun is a reviewed run that is ready to record a draft of all its valid rows.
@@ -153,14 +170,20 @@ type uploadRun struct {
 	*payrun.Run
 	review  *payrun.Review
 	nonce   *ledger.Nonce  // that the draft shares with an earlier one; nil if it needs a free one
-	repeats map[int]string // by row, why it repeats another payment
+	repeats map[int]repeat // by row
+}
+
+// repeat is a row's match according to the journals.
+type repeat struct {
+	payrun.Result
+	conflict bool // the reference and the invoice text disagree about whether it is the same payment
 }
 
 // reviewUpload opens and reviews a run. The caller must close it.
 func (s *Service) reviewUpload(ctx context.Context, plan payrun.Plan, shared *ledger.Nonce) (*uploadRun, error) {
 	// The service's own check decides whether the history is too short.
 	o := payrun.ReviewOptions{Period: duplicatePeriod, Replaces: shared, AcceptShortHistory: true, Progress: func(string) {}}
-	repeats := map[int]string{}
+	repeats := map[int]repeat{}
 	for { // at most three rounds: each further one sets another option
 		run, err := payrun.Open(s.Node, filepath.Join(s.Dir, "journals"), plan)
 		if err != nil {
@@ -186,11 +209,25 @@ func (s *Service) reviewUpload(ctx context.Context, plan payrun.Plan, shared *le
 			o.OnDuplicate = payrun.Repeat // the findings stop the upload instead
 			for row, result := range run.Results {
 				if result.Status == payrun.Duplicate {
-					repeats[row] = result.Reason
+					repeats[row] = repeat{Result: result}
 				}
+			}
+			for _, c := range review.Conflicts {
+				repeats[c.Row] = repeat{run.Results[c.Row], true}
 			}
 		}
 	}
+}
+
+// is reports whether a match, which has a draft or a transaction or both, is this draft. d can be nil.
+func (d *draft) is(id, transaction *crypto.Hash) bool {
+	return d != nil && (id != nil && *id == d.ID || transaction != nil && d.Transaction != nil && *transaction == *d.Transaction)
+}
+
+// canCorrect reports whether a payer's upload can replace a draft once that draft is withdrawn.
+func (s *Service) canCorrect(id crypto.Hash, payer crypto.Address) bool {
+	d, err := s.store.get(id)
+	return err == nil && d.Outcome == "" && d.File.Body.Sender == payer && d.File.Body.Op.Kind() == ledger.KindTransfer
 }
 
 func incomplete(cause error) error {
@@ -199,7 +236,7 @@ func incomplete(cause error) error {
 }
 
 // admitUpload refuses a draft that has findings which the clerk has not accepted, and adds the file's notes to it.
-func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, accepted []string) error {
+func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, repeated *draft) error {
 	compared := p.compare(p.Request.Context(), *d)
 	if compared.unchecked != nil && !payrun.IsLimit(compared.unchecked) {
 		return incomplete(compared.unchecked)
@@ -207,19 +244,34 @@ func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, accepted
 	// The clerk corrects the file, so the form names its lines. The draft's page numbers the rows.
 	atLine := func(row int, reason string) string { return fmt.Sprintf("line %d: %s", run.Rows[row].Line, reason) }
 	reported, texts := map[int]string{}, map[string][]string{}
+	// The consent to a repeat accepts a finding only if that draft is the only match of each of its rows.
+	accepted := []string{duplicates, reusedReference, earlierUpload}
+	report := func(name string, row int, consented bool, reasons ...string) {
+		for _, reason := range reasons {
+			texts[name] = append(texts[name], atLine(row, reason))
+		}
+		accepted = slices.DeleteFunc(accepted, func(other string) bool { return other == name && !consented })
+	}
 	for _, r := range compared.found {
 		reported[r.Leg] = findingOf(r)
-		texts[findingOf(r)] = append(texts[findingOf(r)], atLine(r.Leg, reasonOf(r)))
-		if r.Also != nil {
-			texts[findingOf(r)] = append(texts[findingOf(r)], atLine(r.Leg, reasonOf(*r.Also)))
+		reasons := reasonsOf(r)
+		report(findingOf(r), r.Leg, len(reasons) == 1 && repeated.is(r.Draft, r.Hash), reasons...)
+		for r := &r; r != nil; r = r.Also {
+			if r.Draft != nil && (r.Duplicate || r.Reused) && !slices.Contains(p.Corrects, *r.Draft) && p.canCorrect(*r.Draft, file.plan.Payer) {
+				p.Corrects = append(p.Corrects, *r.Draft)
+			}
 		}
 	}
 	var rows []string
 	for row := range run.Rows {
-		if reason, repeats := run.repeats[row]; repeats && reported[row] != duplicates && reported[row] != reusedReference {
-			rows = append(rows, fmt.Sprintf("row %d: %s", row+1, reason))
-			texts[earlierUpload] = append(texts[earlierUpload], atLine(row, reason))
+		r, repeats := run.repeats[row]
+		if repeats && (r.conflict || reported[row] != duplicates && reported[row] != reusedReference) {
+			rows = append(rows, fmt.Sprintf("row %d: %s", row+1, r.Reason))
+			report(earlierUpload, row, repeated.is(nil, r.Hash), r.Reason)
 		}
+	}
+	if file.confirmed {
+		accepted = append(accepted, repeatedRows)
 	}
 	decided, notes := decisionIn(p.Request, compared.findings), file.Notes
 	if len(rows) > 0 {
@@ -240,7 +292,7 @@ func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, accepted
 	if count := uint64(run.review.NewAccounts); count > 0 {
 		notes = slices.Insert(notes, 0, "The payments create "+describe.Count(count, "new account", "new accounts")+". Funds sent to a mistyped address are lost.")
 	}
-	d.Upload = &upload{file.Name, forClerks(notes)}
+	d.Upload = &upload{file.Name, forClerks(notes), file.Invoices}
 	decided.accepted = append(decided.accepted, accepted...)
 	return decided.admit(d, creating)
 }

@@ -1,6 +1,7 @@
 package approvals
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"mime/multipart"
@@ -9,11 +10,14 @@ import (
 	"net/url"
 	"os"
 	"path"
+	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // csv returns a payment file with a row to the fixture's payee for each "amount,reference,invoice text".
@@ -23,6 +27,16 @@ func (f *fixture) csv(rows ...string) string {
 		text += f.payee.String() + "," + row + "\n"
 	}
 	return text
+}
+
+// pain001 returns a file with one payment to the fixture's payee.
+func (f *fixture) pain001(reference, invoice string) string {
+	return `<Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.03"><CstmrCdtTrfInitn>
+<GrpHdr><MsgId>M</MsgId><NbOfTxs>1</NbOfTxs></GrpHdr><PmtInf><PmtMtd>TRF</PmtMtd><ReqdExctnDt>2020-03-10</ReqdExctnDt>
+<DbtrAcct><Id><Othr><Id>` + f.account.String() + `</Id></Othr></Id></DbtrAcct>
+<CdtTrfTxInf><PmtId><EndToEndId>` + reference + `</EndToEndId></PmtId><Amt><InstdAmt Ccy="USD">2.00</InstdAmt></Amt>
+<CdtrAcct><Id><Othr><Id>` + f.payee.String() + `</Id></Othr></Id></CdtrAcct><RmtInf><Ustrd>` + invoice + `</Ustrd></RmtInf></CdtTrfTxInf>
+</PmtInf></CstmrCdtTrfInitn></Document>`
 }
 
 // uploadBody returns a multipart form with a file, and its content type. more is a query with further fields.
@@ -126,14 +140,7 @@ func TestUploadStopsAtOtherDuplicatesUntilTheyAreAccepted(t *testing.T) {
 
 func TestJournalsStopAnInvoiceThatIsExportedWithAnotherReference(t *testing.T) {
 	f := newFixture(t)
-	export := func(reference string) string {
-		return `<Document xmlns="urn:iso:std:iso:20022:tech:xsd:pain.001.001.03"><CstmrCdtTrfInitn>
-<GrpHdr><MsgId>M</MsgId><NbOfTxs>1</NbOfTxs></GrpHdr><PmtInf><PmtMtd>TRF</PmtMtd><ReqdExctnDt>2020-03-10</ReqdExctnDt>
-<DbtrAcct><Id><Othr><Id>` + f.account.String() + `</Id></Othr></Id></DbtrAcct>
-<CdtTrfTxInf><PmtId><EndToEndId>` + reference + `</EndToEndId></PmtId><Amt><InstdAmt Ccy="USD">2.00</InstdAmt></Amt>
-<CdtrAcct><Id><Othr><Id>` + f.payee.String() + `</Id></Othr></Id></CdtrAcct><RmtInf><Ustrd>Invoice 77</Ustrd></RmtInf></CdtTrfTxInf>
-</PmtInf></CstmrCdtTrfInitn></Document>`
-	}
+	export := func(reference string) string { return f.pain001(reference, "Invoice 77") }
 	f.pay(f.uploaded(export("E-1"), ""))
 	refused := f.expect(f.upload(export("E-2"), ""), http.StatusConflict, `value="`+earlierUpload+":")
 	f.expect(f.words(f.uploaded(export("E-2"), formOf(refused.raw))), http.StatusOK, "The clerk has accepted that these rows may repeat")
@@ -162,10 +169,16 @@ func TestUploadCanReplaceAWithdrawnDraft(t *testing.T) {
 	first, corrected := f.uploaded(f.csv("1.00,A-1,", "2.00,A-2,"), ""), f.csv("1.00,A-1,", "3.00,A-2,")
 	replaces := "replaces=" + path.Base(first)
 	f.expect(f.upload(corrected, replaces), http.StatusConflict, "only a withdrawn draft")
+	f.expect(f.upload(corrected, ""), http.StatusConflict, `To correct <a href="`+first)
 	f.request("POST", first+"/withdraw", "")
 	f.expect(f.upload(corrected, ""), http.StatusConflict, `name="replaces"`)
+	link := uploadPath + "?" + replaces
+	f.expect(f.request("GET", first, ""), http.StatusOK, `href="`+link)
+	f.expect(f.request("GET", f.request("GET", link, "").url, ""), http.StatusOK, path.Base(first)+`" selected`)
 	second := f.uploadConcurrently(corrected, replaces)
-	f.expect(f.upload(f.csv("9.00,A-1,"), replaces), http.StatusConflict, "is taken by the draft")
+	other := f.csv("9.00,Z-9,")
+	f.lacks(f.expect(f.upload(other, replaces), http.StatusConflict, "only a withdrawn draft"), `name="replaces"`)
+	f.uploaded(other, "")
 	f.pay(second)
 	f.waitFor(first, inState("replaced"))
 }
@@ -194,6 +207,8 @@ func TestRefusedFileNamesTheFieldThatResolvesIt(t *testing.T) {
 		{f.csv("1.00,A,", "x,B,"), "", "line 3", ""},
 		{"to,amount\n" + usd().String() + ",1\n", "", "cannot receive USD", ""},
 		{f.csv(strings.Split(strings.Repeat("1,,;", ledger.MaxLegs)+"1,,", ";")...), "", "`tally pay`", ""},
+		{"to,amount\n" + strings.Repeat("x,y\n", 99_000), "", "more than 4096 rows", ""},
+		{strings.Replace(f.pain001("P", "p"), "<NbOfTxs>1", "<NbOfTxs>4097", 1), "", "more than 4096 rows", ""},
 		{f.csv("1.00,B,"), "totals=2", "“Expected total” expects 2.00 USD", "totals=USD%3D1"},
 		{f.csv("1.00,C,", "1.00,C,"), "", "“Expected total”", "totals=2"},
 		{f.csv("1.00,D,"), "asset=", "fill in “Asset”", "asset=usd"},
@@ -234,4 +249,68 @@ func TestLinkToAFormCannotAcceptAFinding(t *testing.T) {
 	for _, form := range []string{"/new", uploadPath, "/keys"} {
 		f.lacks(f.expect(f.request("GET", form+"?accept=duplicates&form="+f.openForm(), ""), http.StatusOK, "Create draft"), "accept=")
 	}
+}
+
+func TestSameRowsWithAnotherInvoiceTextAreAnotherFile(t *testing.T) {
+	f := newFixture(t)
+	first, next := f.uploaded(f.pain001("1", "Invoice 77"), ""), f.pain001("1", "Invoice 91")
+	f.pay(first)
+	f.restart()
+	refused := f.expect(f.upload(next, ""), http.StatusConflict, "but another invoice text")
+	second := f.uploaded(next, formOf(refused.raw))
+	if f.uploaded(next, "") != second || f.uploaded(f.pain001("1", "Invoice 77"), "") != first {
+		t.Error("a file did not lead to its draft")
+	}
+	f.expectDrafts(2)
+}
+
+func TestSameFileCanBeReplacedTwice(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,")
+	draft := f.uploaded(file, "")
+	nonce := f.file(draft).Body.Nonce
+	for i, days := range []string{"4", "7"} {
+		f.request("POST", draft+"/withdraw", "")
+		draft = f.uploaded(file, "days="+days+"&replaces="+path.Base(draft))
+		if f.expectDrafts(2 + i); f.file(draft).Body.Nonce != nonce {
+			t.Fatal("the replacement has another nonce")
+		}
+	}
+}
+
+func TestUploadThatTheStoreRefusesLeavesNoJournal(t *testing.T) {
+	f := newManualFixture(t)
+	for i := range maxOpen {
+		id := crypto.Hash{byte(i)}
+		f.service.store.drafts[id] = draft{ID: id, File: f.draftFile(ledger.Nonce(1000+i), "7")}
+	}
+	f.expect(f.upload(f.csv("1.00,A-1,"), ""), http.StatusTooManyRequests, "open drafts")
+	if journals := must(filepath.Glob(f.template.Dir + "/journals/*/draft-*")); len(journals) > 0 {
+		t.Errorf("the upload has left %v", journals)
+	}
+}
+
+func TestEachKeyCanHaveOnlyAFewUploadsInMemory(t *testing.T) {
+	f := newFixture(t)
+	body, contentType := f.uploadBody(f.csv("1.00,A-1,"), "")
+	target, routes := uploadPath+"?form="+f.openForm(), f.service.routes()
+	post := func(ctx context.Context, body io.Reader) reply {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "POST", target, body)
+		r.Header.Set("Content-Type", contentType)
+		routes.ServeHTTP(w, r)
+		return reply{status: w.Code, text: w.Body.String()}
+	}
+	var stalled sync.WaitGroup
+	defer stalled.Wait()
+	for range 4 {
+		source, sender := io.Pipe()
+		defer sender.Close()
+		stalled.Go(func() { post(t.Context(), source) })
+		must(io.WriteString(sender, "-")) // returns when the service reads
+	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	f.expect(post(ended, strings.NewReader(body)), http.StatusServiceUnavailable, "other uploads")
+	colleague := apikey.NewContext(t.Context(), &apikey.Key{Name: "colleague", Scopes: apikey.All})
+	f.expect(post(colleague, strings.NewReader(body)), http.StatusSeeOther, "")
 }

@@ -1,6 +1,7 @@
 package approvals
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 const (
 	uploadPath     = "/upload"
 	maxUploadBytes = 4 << 20
+	uploadsPerKey  = 4
 	// A page shows, and a draft stores, at most maxMessages messages about a file, of maxMessageLength characters each.
 	maxMessages, maxMessageLength = 50, 1000
 )
@@ -29,6 +31,21 @@ var errUploadTooLarge = reject(http.StatusRequestEntityTooLarge, "the file is la
 
 // MaxUploadBytes lets the form refuse a large file without sending it.
 func (*page) MaxUploadBytes() int { return maxUploadBytes }
+
+// awaitUploadSlot limits the uploads in memory. Each API key has separate slots, so that a slow sender delays only the
+// users of its own key, until the server's read timeout.
+func (s *Service) awaitUploadSlot(ctx context.Context) (release func(), err error) {
+	stored, _ := s.store.uploadSlots.LoadOrStore(keyOf(ctx).Name, make(chan struct{}, uploadsPerKey))
+	slots := stored.(chan struct{})
+	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
+	defer cancel()
+	select {
+	case slots <- struct{}{}:
+		return func() { <-slots }, nil
+	case <-ctx.Done():
+		return nil, reject(http.StatusServiceUnavailable, "the service is busy with %d other uploads: upload the file again in a minute", uploadsPerKey)
+	}
+}
 
 // parseUpload reads the upload form into memory.
 func parseUpload(w http.ResponseWriter, r *http.Request) error {
@@ -80,11 +97,10 @@ func (p *page) readUpload() (*paymentFile, error) {
 	file, err := payrun.ReadFile(ctx, p.Node, o, func(o payfile.Options) (*payfile.File, error) {
 		return payfile.ReadFrom(source, header.Size, o)
 	})
-	if err != nil {
+	if errors.Is(err, csvfile.ErrTooManyRows) {
+		return nil, reject(http.StatusUnprocessableEntity, "the file has more than %d rows, which is the limit of a draft: %s", o.RowLimit, useTallyPay)
+	} else if err != nil {
 		return nil, unreadable(err)
-	}
-	if len(file.Rows) > ledger.MaxLegs {
-		return nil, reject(http.StatusUnprocessableEntity, "the file has %d rows, but a draft pays at most %d: %s", len(file.Rows), ledger.MaxLegs, useTallyPay)
 	}
 	plan := payrun.Plan{Payer: o.Payer, Rows: file.Rows, Message: file.Message, Atomic: true}
 	problems := file.Problems
@@ -106,12 +122,26 @@ func (p *page) readUpload() (*paymentFile, error) {
 	if problems = append(problems, file.Doubts...); len(problems) > 0 {
 		return nil, p.rejectFile(problems)
 	}
-	return &paymentFile{upload{fmt.Sprintf("%.200s", header.Filename), file.Notes}, plan, len(totals) > 0}, nil
+	return &paymentFile{upload{fmt.Sprintf("%.200s", header.Filename), file.Notes, invoicesOf(file.Rows)}, plan, len(totals) > 0}, nil
+}
+
+// invoicesOf returns a digest of the rows' invoice texts, or "" if they have none.
+func invoicesOf(rows []payfile.Row) string {
+	var invoices []any
+	for i, row := range rows {
+		if row.Invoice != "" {
+			invoices = append(invoices, i, row.Invoice)
+		}
+	}
+	if invoices == nil {
+		return ""
+	}
+	return digestOf(invoices...)
 }
 
 // uploadOptions reads the form's fields that correspond to the flags of `tally pay`.
 func (p *page) uploadOptions() (o payfile.Options, totals payrun.ExpectedTotals, err error) {
-	o = payfile.Options{Book: p.Book, DefaultAsset: p.field("asset"), DecimalMark: p.field("mark"), Today: time.Now()}
+	o = payfile.Options{Book: p.Book, DefaultAsset: p.field("asset"), DecimalMark: p.field("mark"), Today: time.Now(), RowLimit: ledger.MaxLegs}
 	o.Columns.Flag, o.Require.Flag = "--column", "--require"
 	if o.Payer, err = crypto.ParseAddress(p.field("payer")); err != nil || !p.owns(o.Payer) {
 		return o, nil, reject(http.StatusBadRequest, "choose one of this service's accounts as the payer")
@@ -169,7 +199,7 @@ func (p *page) rejectFile(problems []csvfile.Problem) error {
 // forClerks limits messages about a file, and rewords them.
 func forClerks(messages []string) (shown []string) {
 	for _, message := range messages[:min(len(messages), maxMessages)] {
-		shown = append(shown, inFormTerms(fmt.Sprintf("%.*s", maxMessageLength, message)))
+		shown = append(shown, fmt.Sprintf("%.*s", maxMessageLength, inFormTerms(message)))
 	}
 	if more := len(messages) - len(shown); more > 0 {
 		shown = append(shown, fmt.Sprintf("and %d more", more))

@@ -73,6 +73,9 @@ func (d draft) votesOn(member crypto.Address, proposal uint64, veto bool) bool {
 	return ok && d.Outcome == "" && d.File.Body.Sender == member && vote.Proposal == proposal && (vote.Choice == ledger.ChoiceVeto) == veto
 }
 
+// alreadyVoted starts the result of closedVote if other members can still vote.
+const alreadyVoted = "the member has already voted"
+
 // closedVote says why the ledger will never accept a draft's vote. It returns "" if it may, or if the draft is no vote.
 func (p *page) closedVote(d draft) (string, error) {
 	vote, ok := d.File.Body.Op.(*ledger.CastVote)
@@ -92,7 +95,7 @@ func (p *page) closedVote(d draft) (string, error) {
 	}
 	for _, cast := range proposal.Votes {
 		if cast.Member == d.File.Body.Sender && (cast.Choice == "veto") == veto {
-			return fmt.Sprintf("the member has already voted %s on proposal %d", cast.Choice, vote.Proposal), nil
+			return fmt.Sprintf("%s %s on proposal %d", alreadyVoted, cast.Choice, vote.Proposal), nil
 		}
 	}
 	return "", nil

@@ -24,7 +24,7 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 		return err
 	}
 	r.Columns.Checked = checkedNames
-	table, err := csvfile.ParseEncoded(data.Bytes(), r.Encoding.charset, columns, r.Columns)
+	table, err := csvfile.ParseEncoded(data.Bytes(), r.Encoding.charset, columns, r.Columns, r.RowLimit)
 	if err != nil {
 		return err
 	}

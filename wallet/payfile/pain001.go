@@ -13,6 +13,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
 // A message is the state of reading one pain.001 document. The document has a group header (GrpHdr) and batches
@@ -39,7 +40,9 @@ type tally struct {
 	unreadable bool // an amount is missing from sum
 }
 
-var errTooManyPayments = fmt.Errorf("the file has more than %d payments: split it", MaxRows)
+func (r *reader) tooManyPayments() error {
+	return fmt.Errorf("the file has more than %d payments: %w", r.RowLimit, csvfile.ErrTooManyRows)
+}
 
 func (r *reader) readPain001(input *bufio.Reader) error {
 	d, err := newDocument(input)
@@ -99,8 +102,8 @@ func checkRoot(root xml.Name) error {
 }
 
 func (m *message) readBatch() error {
-	if declared, _ := strconv.Atoi(m.header.text["GrpHdr/NbOfTxs"]); declared > MaxRows || m.batches == MaxRows {
-		return errTooManyPayments
+	if declared, _ := strconv.Atoi(m.header.text["GrpHdr/NbOfTxs"]); declared > m.RowLimit || m.batches == m.RowLimit {
+		return m.tooManyPayments()
 	}
 	m.batches, m.batch = m.batches+1, tally{}
 	line := m.line()
@@ -138,8 +141,8 @@ func (m *message) checkDebtor(f fields) error {
 }
 
 func (m *message) readTransaction() error {
-	if m.total.count == MaxRows {
-		return errTooManyPayments
+	if m.total.count == m.RowLimit {
+		return m.tooManyPayments()
 	}
 	row, f := Row{Line: m.line()}, newFields()
 	m.sharedLine, m.lastLine = m.sharedLine || row.Line == m.lastLine, row.Line

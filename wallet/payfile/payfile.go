@@ -11,6 +11,7 @@ package payfile
 
 import (
 	"bufio"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -68,6 +69,8 @@ type Options struct {
 	Strict bool
 	// Today is the current time, in the time zone of the file's dates. Later execution dates and times are rejected.
 	Today time.Time
+	// RowLimit is the number of payments, valid or not, after which reading stops with csvfile.ErrTooManyRows. It defaults to MaxRows.
+	RowLimit int
 }
 
 // Row is a valid payment.
@@ -157,6 +160,7 @@ func newReader(o Options) (*reader, error) {
 	if _, known := decimalMarks[o.DecimalMark]; !known && o.DecimalMark != "" {
 		return nil, fmt.Errorf("--decimal-mark is %q, but must be point or comma", o.DecimalMark)
 	}
+	o.RowLimit = cmp.Or(o.RowLimit, MaxRows)
 	a := &assets{find: o.Asset, cache: map[string]Asset{}, units: map[Asset]string{}}
 	if o.DefaultAsset != "" {
 		var err error

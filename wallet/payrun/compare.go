@@ -32,6 +32,8 @@ type Resemblance struct {
 	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
 	// Also is a second payment that the leg repeats, if one of the two is paid and the other is not yet.
 	Also *Resemblance
+	// Others identifies the remaining drafts and transactions of the period that a duplicate or reused leg repeats. It is sorted.
+	Others []crypto.Hash
 }
 
 // LimitError means that Compare has read all that the nodes can offer, which is less than the period's payments.
@@ -78,6 +80,7 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		}
 	}
 	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
+	paidDrafts := draftsByTransaction(o.Drafts)
 	for i, p := range plans {
 		var candidates []*candidate
 		older := referenceIndex{}
@@ -90,7 +93,7 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 			}
 			candidates = append(candidates, s.candidates...)
 		}
-		found = append(found, p.resemblances(candidates, older, o.Drafts)...)
+		found = append(found, p.resemblances(candidates, older, indexSources(candidates, paidDrafts))...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	for _, s := range slices.Concat(searches...) { // a limit must not hide a failure, which a retry can overcome
@@ -194,22 +197,26 @@ func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plan
 	return plans
 }
 
-func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, drafts []Draft) (found []Resemblance) {
+func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, sources sourceIndex) (found []Resemblance) {
 	byRow, legs := map[int]Resemblance{}, describe.Outflows(p.op)
 	// A recurring payment always matches the previous one, which must not hide that it has been entered twice.
 	paid := p.matches(slices.DeleteFunc(slices.Clone(candidates), (*candidate).pending), older)
 	unpaid := p.matches(slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return !c.pending() }), nil)
 	for row, m := range p.matches(candidates, older) {
-		r := p.resemblance(row, m, legs)
+		r, named := p.resemblance(row, m, legs), []crypto.Hash{sources.idOf(m.origin)}
 		other, exists := unpaid[row]
 		if m.pending() {
 			other, exists = paid[row]
 		}
 		if exists && (other.evidence == sameReference || other.reused) {
 			r.Also = new(p.resemblance(row, other, legs))
+			named = append(named, sources.idOf(other.origin))
 		}
-		if i := slices.IndexFunc(drafts, func(d Draft) bool { return d.Paid != nil && m.hash != nil && *d.Paid == *m.hash }); i >= 0 {
-			r.Draft = &drafts[i].ID
+		if r.Duplicate || r.Reused {
+			r.Others = sources.repeatedBy(p.payment(row), named)
+		}
+		if m.hash != nil {
+			r.Draft = cmp.Or(sources.paidDrafts[*m.hash], r.Draft)
 		}
 		byRow[row] = r
 	}
