@@ -134,7 +134,7 @@ test("an approver finds what awaits their key, and the wallet, the page and the 
   await second.open("/");
   await second.press("Show what awaits my key in Test Wallet");
   const listed = await second.page.locator("article").first().innerText();
-  for (const text of [/Awaits your signature/, /Created .* by clerk-1/, /Not signed by Approver [BC], Approver/, /Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /Weight 1 of 2, 1 missing/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
+  for (const text of [/Awaits your signature/, /Created .* by clerk-1/, /Not signed by Approver [BC], Approver/, /Treasury +pays 1,234.50 USD to Office Supplies Ltd/, /1 of 2 required signatures/, /Signed by Approver A/, /Valid until .* in 24 hours/]) assert.match(listed, text);
   await second.page.getByLabel("Search").fill("1,234.50");
   await second.press("Search");
   await audit(second, "search");

@@ -188,7 +188,7 @@ func TestSignatureStopsCountingOnceItsKeyIsRemovedFromTheAccount(t *testing.T) {
 
 	f.expect(f.submit(signed(f.draftFile(10, "1"), f.keys[0])), http.StatusForbidden, "signature was not accepted")
 	f.expect(f.submit(signed(file, f.keys[1])), http.StatusOK, "")
-	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, "Weight 1 of 2, 1 missing")
+	f.expect(f.request("GET", pathOf(file), ""), http.StatusOK, "1 of 2 required signatures")
 	f.expect(f.submit(signed(file, f.keys[1:]...)), http.StatusOK, "")
 	f.waitFor(pathOf(file), inState("paid"))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/clearsign"
 	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // details are the parts of a summary that only the draft's own page has.
@@ -95,6 +96,42 @@ func warningsOf(effects consequence.Findings) consequence.Findings {
 // RequestEnd returns the time at which the service stops sending the draft.
 func (s *summary) RequestEnd() string {
 	return describe.UTC(uint64(s.Request.At.Add(requestLifetime).Unix()))
+}
+
+// deadline is a labelled time of a proposal.
+type deadline struct{ Label, Time string }
+
+// Deadline returns the time that limits a vote. It returns nil unless summarise has read the vote's proposal.
+func (p *page) Deadline(f *txfile.File) *deadline {
+	vote, ok := f.Body.Op.(*ledger.CastVote)
+	if !ok || p.proposals[vote.Proposal] == nil {
+		return nil
+	}
+	proposal := p.proposals[vote.Proposal]
+	due := clearsign.ExpiryText(ledger.UnixTime(proposal.Due), time.Now())
+	switch waiting := proposal.Status == ledger.ProposalWaiting.String(); {
+	case proposal.Status == ledger.ProposalOpen.String():
+		return &deadline{"Voting closes by", due}
+	case waiting && vote.Choice == ledger.ChoiceVeto:
+		return &deadline{"Veto period ends", due}
+	case waiting:
+		return &deadline{"Proposal takes effect", due}
+	}
+	return &deadline{"Proposal ended", describe.UTC(proposal.Due)}
+}
+
+// Predecessor returns the latest withdrawn draft whose nonce a draft has taken over. It returns nil if there is none, or
+// if the draft is a cancellation.
+func (p *page) Predecessor(f *txfile.File, created time.Time) *crypto.Hash {
+	body := &f.Body
+	old, err := p.store.find(func(d draft) bool {
+		wasOpen := d.Created.Before(created) && (d.Outcome == "" || d.Finished.After(created))
+		return d.Withdrawn && wasOpen && d.File.Body.Sender == body.Sender && d.File.Body.Nonce == body.Nonce
+	})
+	if err != nil || isCancellation(body) {
+		return nil
+	}
+	return &old.ID
 }
 
 // shortID returns the start of a draft's ID, by which the pages name it.

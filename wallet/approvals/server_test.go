@@ -99,7 +99,7 @@ func TestApprovalsServiceEnforcesAPIKeysAndScopes(t *testing.T) {
 	f.apiKey = secrets["approver"]
 	f.expect(f.submit(f.draftFile(9, "1")), http.StatusForbidden, "the submit scope")
 	f.expect(f.submit(signed(f.file(draft), f.keys[0])), http.StatusOK, "bodyHash")
-	f.expect(f.request("GET", draft, ""), http.StatusOK, "Weight 1 of 2")
+	f.expect(f.request("GET", draft, ""), http.StatusOK, "1 of 2 required signatures")
 	f.sign(draft, f.keys[0])
 	for _, target := range []string{draft + "/withdraw", draft + "/cancel", "/new", DraftsPath, NoncesPath + f.account.String()} {
 		f.expect(f.request("POST", target, ""), http.StatusForbidden, "the submit scope")

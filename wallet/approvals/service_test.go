@@ -18,7 +18,7 @@ func TestServiceResumesSendingADraftAfterARestart(t *testing.T) {
 	draft := f.create("1")
 	f.holds.Store(true)
 	f.sign(draft, f.keys[0], f.keys[0]) // a repeated signature adds no weight
-	f.expect(f.request("GET", draft, ""), http.StatusOK, "Weight 1 of 2, 1 missing")
+	f.expect(f.request("GET", draft, ""), http.StatusOK, "1 of 2 required signatures")
 	f.sign(draft, f.keys[1])
 	f.waitFor(draft, inState("sent, outcome unknown"))
 	f.waitFor(draft, "It can still be paid, so do not create it again")
