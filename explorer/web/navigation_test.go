@@ -3,6 +3,7 @@
 package web
 
 import (
+	"fmt"
 	"html"
 	"net/http"
 	"regexp"
@@ -12,35 +13,71 @@ import (
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-func TestPreviousLinksRetraceAList(t *testing.T) {
-	banks := explorertest.NewBanks(t, 21)
-	legs := slices.Repeat([]ledger.Leg{explorertest.Leg("alice", "carol", banks.A, 1, "")}, 310)
-	batch := banks.Sign("alice", &ledger.Transfer{Legs: legs}, "")
-	banks.Apply(batch)
-	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), banks.Chain))
-	follow := func(path, label string) string {
-		t.Helper()
-		link := regexp.MustCompile(`href="([^"]*)">` + label).FindStringSubmatch(expect(t, pages, path, http.StatusOK))
-		if link == nil {
-			t.Fatalf("%s has no link %q", path, label)
-		}
-		return html.UnescapeString(link[1])
+// linkOn returns the target of a page's link with the given label.
+func linkOn(t *testing.T, pages http.Handler, path, label string) string {
+	t.Helper()
+	link := regexp.MustCompile(`href="([^"]*)">` + label).FindStringSubmatch(expect(t, pages, path, http.StatusOK))
+	if link == nil {
+		t.Fatalf("%s has no link %q", path, label)
 	}
+	return html.UnescapeString(link[1])
+}
+
+func TestPreviousLinksReturnThePagesThatTheReaderLeft(t *testing.T) {
+	banks, db := explorertest.NewBanks(t, 21), explorertest.SQLite(t).Open(t)
+	pay := func(count int) *ledger.Tx {
+		legs := slices.Repeat([]ledger.Leg{explorertest.Leg("alice", "carol", banks.A, 1, "")}, count)
+		tx := banks.Sign("alice", &ledger.Transfer{Legs: legs}, "")
+		banks.Apply(tx)
+		indextest.Update(t, db, banks.Chain)
+		return tx
+	}
+	batch, pages := pay(310), newPages(query.New(db, nil))
 	for _, first := range []string{"/payments?asset=EURA", "/accounts/" + addressOf("alice") + "?asset=EURA", "/transactions/" + batch.Hash.String()} {
-		expect(t, pages, first, http.StatusOK, "!Previous")
 		visited := []string{first}
 		for i := range 3 {
-			visited = append(visited, follow(visited[i], "Next page"))
+			visited = append(visited, linkOn(t, pages, visited[i], "Next page"))
 		}
-		for i := range 3 {
-			if got := follow(visited[i+1], "← Previous"); got != visited[i] {
-				t.Errorf("the page before %s is %s, want %s", visited[i+1], got, visited[i])
+		pay(1)
+		path := visited[3]
+		for _, left := range []string{visited[3], visited[2]} {
+			path = linkOn(t, pages, path, "← Previous")
+			expect(t, pages, path, http.StatusOK, "!The list has changed")
+			if got := linkOn(t, pages, path, "Next page"); got != left {
+				t.Errorf("%s is followed by %s, want %s", path, got, left)
 			}
 		}
+		// The new payment has pushed a row off the first page, so that page no longer precedes the second.
+		expect(t, pages, path, http.StatusOK, "!← Previous")
+		if got := linkOn(t, pages, path, "Start again"); got != first {
+			t.Errorf("the list starts again at %s, want %s", got, first)
+		}
 	}
+}
+
+// Accounts are sorted by address, so a new account can push a row off any page.
+func TestPreviousPageReportsThatItNoLongerAdjoinsThePageLeft(t *testing.T) {
+	banks, db := explorertest.NewBanks(t, 23), explorertest.SQLite(t).Open(t)
+	open := func(prefix string) {
+		var legs []ledger.Leg
+		for i := range 3 * rows {
+			legs = append(legs, explorertest.Leg("alice", fmt.Sprint(prefix, i), banks.Network().Settlement, 1, ""))
+		}
+		banks.Apply(banks.Sign("alice", &ledger.Transfer{Legs: legs}, ""))
+		indextest.Update(t, db, banks.Chain)
+	}
+	open("early")
+	pages := newPages(query.New(db, nil))
+	third := linkOn(t, pages, linkOn(t, pages, "/accounts", "Next page"), "Next page")
+	second := linkOn(t, pages, third, "← Previous")
+	expect(t, pages, second, http.StatusOK, "!The list has changed")
+	open("late")
+	expect(t, pages, second, http.StatusOK, "The list has changed")
+	expect(t, pages, linkOn(t, pages, second, "Next page"), http.StatusOK, "!The list has changed")
 }
 
 func TestSearchAcceptsACurrencySignAndReportsAWrongChecksum(t *testing.T) {

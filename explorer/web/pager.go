@@ -1,7 +1,6 @@
 package web
 
 import (
-	"cmp"
 	"net/http"
 	"strings"
 
@@ -9,44 +8,48 @@ import (
 )
 
 // Cursors lead only forwards, so the link to a page also has a trail: the cursors of the pages before it, separated by dots.
+// The first page is not in the trail. It has no cursor and shows the newest rows, so no link can return it as the reader left it.
 const (
-	trailParameter = "trail"
-	firstInTrail   = "first" // stands for the first page, which has no cursor
-	maxTrail       = 20      // limits the length of links, and so how far the Previous link leads back
+	trailParameter  = "trail"
+	beforeParameter = "before" // in a Previous link, the cursor of the page that the reader is leaving
+	maxTrail        = 20       // limits the length of links, and so how far the Previous link leads back
 )
 
 // pager holds a list's navigation links. A link is empty if there is no such page.
 type pager struct {
 	First, Previous, Next string
+	Changed               bool       // the reader came back to this page, and it no longer ends where the page after it began
 	AsOf                  query.AsOf // the block that this page of the list reflects
 }
 
 func pagerOf(r *http.Request, next *string, at query.AsOf) pager {
-	p, cursor := pager{AsOf: at}, r.URL.Query().Get("cursor")
+	p, values := pager{AsOf: at}, r.URL.Query()
 	var trail []string
-	if cursor != "" {
-		p.First = pageLink(r, firstInTrail, nil)
-		trail = strings.FieldsFunc(r.URL.Query().Get(trailParameter), func(r rune) bool { return r == '.' })
-	}
-	if last := len(trail) - 1; last >= 0 {
-		p.Previous = pageLink(r, trail[last], trail[:last])
+	if cursor := values.Get("cursor"); cursor != "" {
+		p.First = pageLink(r, "", nil, "")
+		trail = strings.FieldsFunc(values.Get(trailParameter), func(r rune) bool { return r == '.' })
+		if last := len(trail) - 1; last >= 0 {
+			p.Previous = pageLink(r, trail[last], trail[:last], cursor)
+		}
+		trail = append(trail, cursor)
 	}
 	if next != nil {
-		p.Next = pageLink(r, *next, append(trail, cmp.Or(cursor, firstInTrail)))
+		p.Next = pageLink(r, *next, trail, "")
+		p.Changed = values.Has(beforeParameter) && values.Get(beforeParameter) != *next
 	}
 	return p
 }
 
 // pageLink returns the link to another page of the requested list.
-func pageLink(r *http.Request, cursor string, trail []string) string {
+func pageLink(r *http.Request, cursor string, trail []string, before string) string {
 	values := r.URL.Query()
-	values.Del("cursor")
-	values.Del(trailParameter)
-	if cursor != firstInTrail {
-		values.Set("cursor", cursor)
-	}
-	if len(trail) > 0 {
-		values.Set(trailParameter, strings.Join(trail[max(0, len(trail)-maxTrail):], "."))
+	for name, value := range map[string]string{
+		"cursor": cursor, trailParameter: strings.Join(trail[max(0, len(trail)-maxTrail):], "."), beforeParameter: before,
+	} {
+		values.Del(name)
+		if value != "" {
+			values.Set(name, value)
+		}
 	}
 	return strings.TrimSuffix(r.URL.Path+"?"+values.Encode(), "?")
 }

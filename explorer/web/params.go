@@ -46,7 +46,7 @@ func parametersOf(r *http.Request, names ...string) *parameters {
 			return urlquery.List
 		case len(names) == 0 || slices.Contains(names, name):
 			return urlquery.MayBeEmpty // a form submits its empty fields
-		case name == trailParameter && slices.Contains(names, "cursor"):
+		case (name == trailParameter || name == beforeParameter) && slices.Contains(names, "cursor"):
 			return urlquery.Single
 		}
 		return urlquery.Unknown
