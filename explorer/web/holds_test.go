@@ -69,3 +69,36 @@ func TestHoldPageListsItsPlacementCapturesAndRelease(t *testing.T) {
 		expect(t, asCustomer(staff, "dave"), path, http.StatusOK, "133.33", "200.00", "!PART-1", "!EURB", "!/payments/P")
 	})
 }
+
+func TestEndedHoldPageSaysWhatHappened(t *testing.T) {
+	banks := explorertest.NewBanks(t, 68)
+	place := func(captured uint64, release bool, lifetime ledger.UnixTime) string {
+		create := banks.Sign("alice", &ledger.CreateHold{From: ledgertest.Address("alice"), To: ledgertest.Address("bob"),
+			Asset: banks.A, Amount: ledger.NewAmount(3_00), Expiry: banks.At(banks.Top()).Time + lifetime}, "")
+		hold, txs := banks.Network().HoldID(ledgertest.Address("alice"), create.Nonce, 0), []*ledger.Tx{create}
+		if captured > 0 {
+			txs = append(txs, banks.Sign("bob", &ledger.CaptureHold{Hold: hold, Amount: ledger.NewAmount(captured)}, ""))
+		}
+		if release {
+			txs = append(txs, banks.Sign("bob", &ledger.ReleaseHold{Hold: hold}, ""))
+		}
+		banks.Apply(txs...)
+		return "/holds/" + hold.String()
+	}
+	wanted := map[string]string{
+		place(1_00, false, 9000): `on hold for .* until `,
+		place(3_00, false, 9000): `The full amount was captured\..*Status: captured`,
+		place(0, true, 9000):     `The hold was released, and 3\.00 EURA returned to the payer\..*Status: released`,
+		place(1_00, true, 9000):  `1\.00 EURA was captured\. The hold was released, and 2\.00 EURA returned.*Status: partly captured, remainder released`,
+		place(1_00, false, 100):  `1\.00 EURA was captured\. The hold expired, and 2\.00 EURA returned.*Status: partly captured, remainder expired`,
+	}
+	banks.Pause(100)
+	banks.Block()
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), banks.Chain))
+	for path, want := range wanted {
+		text := shownText(t, expect(t, pages, path, http.StatusOK), "main")
+		if !regexp.MustCompile(want).MatchString(text) || strings.Contains(text, "until") != strings.Contains(want, "until") {
+			t.Errorf("want %q in %q", want, text)
+		}
+	}
+}
