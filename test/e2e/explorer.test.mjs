@@ -392,6 +392,22 @@ test("every page that updates itself says on a phone that it is out of date, rec
   await context.close();
 });
 
+test("a page with a warning about the index does not say that it is live", async () => {
+  const context = await newContext();
+  await context.route(`${site}/`, async (route) => {
+    const response = await route.fetch();
+    const warning = `<div class="banner bad">The index has stopped</div>`;
+    await route.fulfill({ response, body: (await response.text()).replace("<main", `${warning}<main`) });
+  });
+  await context.route("**/api/v1/status", async (route) => route.fulfill({ json: { ...(await api("/status")), error: "no node is responding" } }));
+  const page = await context.newPage();
+  await page.goto(`${site}/`);
+  await page.getByText("The index has stopped").waitFor();
+  await page.getByRole("button", { name: "Pause" }).waitFor(); // the stream is open
+  assert.equal(await page.locator(".livebar").innerText(), "Pause");
+  await context.close();
+});
+
 test("a newcomer goes from search to transfer, block, account, member and proposal by links alone", async () => {
   const { context, page, faults } = await watched({});
   const hash = paths["many-signers"].split("/").at(-1);
