@@ -43,15 +43,19 @@ func (p *page) findAsset(name string) *wire.Asset {
 		p.loadError, p.assetsFailed = err, true
 	case asset.Decimals <= ledger.MaxDecimals && (asset.Symbol == name || asset.Asset.String() == name):
 		p.assets[name] = asset
+		p.store.assetNames.Store(asset.Asset, describe.AssetName{Symbol: asset.Symbol, Decimals: asset.Decimals})
 	}
 	return p.assets[name]
 }
 
-// Asset implements describe.Names.
+// Asset implements describe.Names. An asset's symbol and decimals never change, so if the node fails, Asset returns those
+// that an earlier page has read.
 func (p *page) Asset(address crypto.Address) (name describe.AssetName, ok bool) {
 	asset := p.findAsset(address.String())
 	if asset == nil {
-		return name, false
+		seen, ok := p.store.assetNames.Load(address)
+		name, _ = seen.(describe.AssetName)
+		return name, ok
 	}
 	return describe.AssetName{Symbol: asset.Symbol, Decimals: asset.Decimals}, true
 }

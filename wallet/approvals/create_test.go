@@ -199,7 +199,7 @@ func TestDraftFailsIfItsNonceIsSpentOutsideTheService(t *testing.T) {
 	f.sign(draft, f.keys[0])
 	outside := signed(f.draftFile(f.file(draft).Body.Nonce, "7"), f.keys[:2]...)
 	must(node.SubmitAndWait(t.Context(), must(outside.Raw(node.Network()))))
-	f.expect(f.trySign(draft, f.keys[1]), http.StatusConflict, "spent by another transaction")
+	f.expect(f.trySign(draft, f.keys[1]), http.StatusConflict, "place was taken by another transaction")
 	f.expect(f.request("GET", draft, ""), http.StatusOK, inState("failed"))
 	if nonce := f.file(f.create("1")).Body.Nonce; nonce <= outside.Body.Nonce {
 		t.Errorf("the next draft has nonce %d", nonce)

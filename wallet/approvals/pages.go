@@ -183,7 +183,10 @@ type summary struct {
 func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 	ctx, body := p.Request.Context(), &d.File.Body
 	s = p.brief(d, limit)
-	s.Expiry = clearsign.ExpiryText(body.ValidUntil, time.Now())
+	s.Expiry = "it is applied or cancelled, with no expiry"
+	if body.ValidUntil != 0 {
+		s.Expiry = clearsign.ExpiryText(body.ValidUntil, time.Now())
+	}
 	if d.Outcome != "" {
 		s.KeyChange = changeOf(body, d.OldKeys)
 		return s, nil

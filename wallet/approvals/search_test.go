@@ -13,6 +13,11 @@ func TestSearchNeverReportsNoMatchIfItIsIncomplete(t *testing.T) {
 	draft := f.create("12.50")
 	f.sign(draft, f.keys[:2]...)
 	f.waitFor(draft, inState("paid"))
+	f.offline.Store(true)
+	if page := f.words("/?q=12.50"); !strings.Contains(page.text, "pays 12.50 USD") {
+		t.Errorf("the service has forgotten the asset:\n%s", page.text)
+	}
+	f.offline.Store(false)
 	f.restart()
 	f.offline.Store(true)
 	page := f.words("/?q=12.50")

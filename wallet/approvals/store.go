@@ -82,6 +82,8 @@ type store struct {
 	uploads     sync.Mutex // held from parsing an uploaded file until its draft is stored
 	uploadSlots sync.Map   // a semaphore for each API key's name
 
+	assetNames sync.Map // the describe.AssetName of each asset address that a page has read; not stored
+
 	mu      sync.Mutex // guards the fields below, and the directory
 	drafts  map[crypto.Hash]draft
 	failure error // the first failed write

@@ -29,8 +29,12 @@ func outsideQuotes(message string, reword func(string) string) string {
 // location matches the start of a ledger.Location.
 var location = regexp.MustCompile(`\b(leg|capture|hold)s\[(\d{1,9})\](\.?)`)
 
-// plainError escapes a message, and rewrites a location such as legs[2] as "payment 3".
+// spentNonce matches the start of the message of wire.ReasonNonceSpent.
+var spentNonce = regexp.MustCompile(`nonce \d+ was spent by another transaction`)
+
+// plainError escapes a message, rewords a spent nonce, and rewrites a location such as legs[2] as "payment 3".
 func plainError(message string) string {
+	message = spentNonce.ReplaceAllString(message, "this draft's place was taken by another transaction")
 	return safetext.Escape(outsideQuotes(message, plainLocations))
 }
 
