@@ -146,6 +146,6 @@ func (f *imaginaryFunds) add(use *ledger.AllowanceUse) error {
 	if sum, ok := given.Add(imaginaryReserve); reserve && ok {
 		given = sum
 	}
-	f.state.replaced[string(ledger.KeyBalance(use.Owner, use.Asset))] = ledger.EncodeBalance(&ledger.Balance{Available: given})
+	f.state.showBalance(use.Owner, use.Asset, &ledger.Balance{Available: given})
 	return err
 }

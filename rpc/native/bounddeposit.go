@@ -9,7 +9,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// This file hides what simulating a payment in a deposit asset would otherwise reveal about banks and their customers.
+// This file hides what simulating a payment in a deposit asset would otherwise reveal about banks.
 
 // Payments of up to maxSimulated in total can neither exhaust nor overflow an imaginary supply or reserve.
 var (
@@ -19,12 +19,8 @@ var (
 )
 
 // strainsBanks reports whether an operation pays more than maxSimulated in total, and pays in a deposit asset or to a
-// bank's issuer. Its result could then depend on which payments convert.
-func strainsBanks(b *apikey.Binding, state ledger.Reader, op ledger.Operation) (bool, error) {
-	payments, err := paymentsOf(b, state, op)
-	if err != nil {
-		return false, err
-	}
+// bank's issuer. It could then exhaust or overflow the imaginary amounts.
+func strainsBanks(state ledger.Reader, payments []ledger.Leg) (bool, error) {
 	left, fits := maxSimulated, true
 	for i := 0; fits && i < len(payments); i++ {
 		left, fits = left.Sub(payments[i].Amount)
@@ -83,7 +79,7 @@ func (s solventBanks) Get(key []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if account, asset, ok := balanceIn(key); ok {
+	if account, asset, ok := pairIn(key, ledger.KeyBalance); ok {
 		return s.withReserve(account, asset, value)
 	}
 	if value == nil {
@@ -101,13 +97,13 @@ func (s solventBanks) Get(key []byte) ([]byte, error) {
 	return value, nil
 }
 
-// balanceIn is the inverse of ledger.KeyBalance.
-func balanceIn(key []byte) (account, asset crypto.Address, ok bool) {
+// pairIn is like addressIn, for a key that ends with an account and an asset.
+func pairIn(key []byte, keyOf func(account, asset crypto.Address) []byte) (account, asset crypto.Address, ok bool) {
 	if len(key) < 2*crypto.AddressSize {
 		return account, asset, false
 	}
 	account = crypto.Address(key[len(key)-2*crypto.AddressSize:])
-	asset, ok = addressIn(key, func(asset crypto.Address) []byte { return ledger.KeyBalance(account, asset) })
+	asset, ok = addressIn(key, func(asset crypto.Address) []byte { return keyOf(account, asset) })
 	return account, asset, ok
 }
 
@@ -166,26 +162,4 @@ func (s solventBanks) commitmentOf(id crypto.Address, mark []byte) ([]byte, erro
 		return nil, err
 	}
 	return mark, nil
-}
-
-// withoutPayeesBanks returns a simulation's events as if no payment to another customer converted. A real payment
-// shows the payee's bank too, but it costs money and the payee sees it.
-func withoutPayeesBanks(b *apikey.Binding, events []ledger.Event) (shown []ledger.Event) {
-	for _, e := range events {
-		revealsBank := e.Type.Converts() || e.Type == ledger.EventHoldCommitted
-		switch {
-		case !revealsBank || b.Allows(e.Payee()):
-			shown = append(shown, e)
-		case e.Type == ledger.EventPaidOut:
-			shown = append(shown, unconverted(e, ledger.EventTransfer))
-		case e.Type == ledger.EventHoldPaidOut:
-			shown = append(shown, unconverted(e, ledger.EventHoldCaptured))
-		}
-	}
-	return shown
-}
-
-// unconverted returns the event that a payment would have in place of the first event of its conversion.
-func unconverted(e ledger.Event, as ledger.EventType) ledger.Event {
-	return ledger.Event{Type: as, Other: e.Other, From: e.From, To: e.Payee(), Asset: e.Asset, Amount: e.Amount, Reference: e.Reference}
 }

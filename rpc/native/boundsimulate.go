@@ -12,7 +12,7 @@ import (
 )
 
 // StateFor returns the state on which the key may simulate a valid body. The result then depends only on the key's
-// accounts, holds and allowances, on public data such as assets, and on whether and where payees receive. If that
+// accounts, holds and allowances, on public data such as assets, and on whether payees can receive. If that
 // cannot be ensured, or the operation is not delegated, Simulated or listed here, StateFor returns nil. An unbound key
 // gets the real state.
 func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger.Reader, error) {
@@ -22,10 +22,22 @@ func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger
 	if !ownsAll(b, body.Authorisers()) {
 		return nil, nil
 	}
-	if strains, err := strainsBanks(b, state, body.Op); strains || err != nil {
+	payments, err := paymentsOf(b, state, body.Op)
+	if err != nil {
 		return nil, err
 	}
-	masked := &maskedState{solventBanks{state, b}, map[string][]byte{}}
+	if strains, err := strainsBanks(state, payments); strains || err != nil {
+		return nil, err
+	}
+	masked := &maskedState{solventBanks{withoutChoices{state, b}, b}, map[string][]byte{}}
+	for _, p := range payments { // first, because the mask of a payer replaces that of a payee
+		if b.Allows(p.To) {
+			continue
+		}
+		if err := masked.maskPayee(state, p.To, p.Asset); err != nil {
+			return nil, err
+		}
+	}
 	switch use, delegated, err := ledger.ReadDelegatedUse(state, body); {
 	case err != nil:
 		return nil, err
@@ -72,6 +84,13 @@ func (m *maskedState) Get(key []byte) ([]byte, error) {
 	return m.Reader.Get(key)
 }
 
+// showBalance replaces a balance. It also hides the placeholder, which would show near the growth limit that the real
+// balance is zero.
+func (m *maskedState) showBalance(account, asset crypto.Address, balance *ledger.Balance) {
+	m.replaced[string(ledger.KeyBalance(account, asset))] = ledger.EncodeBalance(balance)
+	m.replaced[string(ledger.KeyPlaceholder(account, asset))] = nil
+}
+
 // maskHold hides whether another customer's hold exists, and whether the payer of the key's own hold is frozen.
 func (m *maskedState) maskHold(b *apikey.Binding, id crypto.Address) error {
 	hold, err := ownHold(b, m.Reader, id)
@@ -83,7 +102,7 @@ func (m *maskedState) maskHold(b *apikey.Binding, id crypto.Address) error {
 	return err
 }
 
-// unfreezePayer is like unfreeze, but also hides a freeze by the payee's bank.
+// unfreezePayer is like unfreeze, but also hides a freeze by the payee's bank, if the payee is the key's account.
 func (m *maskedState) unfreezePayer(payer, asset, payee crypto.Address) error {
 	deposit, isDeposit, err := ledger.ReadDeposit(m, asset)
 	if err != nil {

@@ -64,7 +64,7 @@ func simulationOf(b *apikey.Binding, height ledger.Height, result ledger.TxResul
 	if e := PayeeRefusal(result.Code, at); e != nil && b != nil {
 		out.Code, out.Message = e.Data.Code, e.Message
 	}
-	for _, e := range withoutPayeesBanks(b, result.Events) {
+	for _, e := range result.Events {
 		if e.Type != ledger.EventAccountCreated || visible.Event(b, &e) {
 			out.Events = append(out.Events, wire.Event{Event: e})
 		}

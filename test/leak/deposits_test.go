@@ -272,7 +272,7 @@ func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
 	})
 	compare("the largest debit", "applied", func(payee string) ledger.Operation { return debit(huge(rival, payee, s.depositA, power(125))) })
 	compare("a debit that empties the reserve", "applied", func(payee string) ledger.Operation {
-		return debit(leg(bankA, savings, s.eur, 1), leg(rival, payee, s.depositA, 1))
+		return debit(leg(bankA, savings, s.eur, 1), leg(rival, savings, s.depositA, 1), leg(rival, payee, s.depositA, 1))
 	})
 	compare("a debit that fills the reserve", "notPermitted", func(payee string) ledger.Operation {
 		return debit(huge(rival, bankB, s.eur, power(127)), huge(rival, payee, s.depositA, power(126)))
@@ -285,6 +285,11 @@ func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
 	compare("a payee with nearly the whole supply", "applied", func(payee string) ledger.Operation {
 		return transfer(huge(customer, payee, s.depositA, power(125)))
 	})
+	issue := &ledger.Issue{Asset: s.depositA, To: address(customer)}
+	issue.Amount, _ = ledger.MaxAmount.Sub(power(127))
+	if got := s.simulated(s.signIn(bankerKey), bankA, issue); got != "applied issue" {
+		t.Errorf("an issue to a holder of half the largest supply: got %.200q", got)
+	}
 	compare("a payment", "notPermitted", func(payee string) ledger.Operation { return transfer(huge(customer, payee, s.depositA, aboveReserve)) })
 	compare("a hold", "notPermitted", func(payee string) ledger.Operation {
 		return new(ledger.CreateHold(s.hold(huge(customer, payee, s.depositA, aboveReserve), day)))
@@ -334,8 +339,9 @@ func (s *survey) checkFrozenBank(t *testing.T) {
 	s.block(s.secret(&ledger.FreezeAccount{Account: address(bankB)}, member))
 	redeem := &ledger.Redeem{Asset: s.depositB, From: address(savings), Amount: ledger.NewAmount(1)}
 	s.checkDifferences(t, map[string]difference{
-		"a payment to its customer": {customer, transfer(leg(customer, supplier, s.depositA, 1)), "bankCannotReceive", "recipientInactive"},
-		"delegated work":            {savings, redeem, "sourceInactive", "applied allowanceUsed redeem"},
+		"a payment to its customer":   {customer, transfer(leg(customer, supplier, s.depositA, 1)), "bankCannotReceive", "recipientInactive"},
+		"a payment to an own account": {customer, transfer(leg(customer, savings, s.depositA, 1)), "bankCannotReceive", "recipientInactive"},
+		"delegated work":              {savings, redeem, "sourceInactive", "applied allowanceUsed redeem"},
 	})
 }
 
