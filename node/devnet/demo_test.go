@@ -99,7 +99,7 @@ func TestDevnetDemoGeneratesActivityAcrossRestarts(t *testing.T) {
 		senders[fmt.Sprint(m["from"])] = true
 		assets[fmt.Sprint(m["asset"])] = true
 	}
-	if len(senders) < 5 || len(assets) != 2 {
+	if len(senders) < 5 || len(assets) < 2 { // the banks' assets can be among them already
 		t.Errorf("%d accounts pay, in %d assets", len(senders), len(assets))
 	}
 	for _, status := range []string{"captured", "released", "open"} {
