@@ -47,6 +47,8 @@ func TestSimulationsDoNotDependOnAPayeesBank(t *testing.T) {
 	probes := []probe{
 		// Bank B has frozen the tenant, so a mask for the second leg must not affect the first.
 		{sender: customer, op: debit(leg(savings, tenant, s.depositB, 1), leg(tenant, payee, s.depositA, 1))},
+		// The first leg empties a balance. If it had a placeholder too, the deleted record would pay for the second leg's.
+		{sender: customer, op: debit(leg(payee, tenant, s.depositA, 1), leg(rival, member, s.eur, 1))},
 		// The bank's own key sees the real reserve, which only a conversion would need.
 		{sender: bankA, op: transfer(leg(bankA, payee, s.depositA, moreThanAReserve))},
 	}
@@ -77,16 +79,18 @@ func TestSimulationsDoNotDependOnAPayeesBank(t *testing.T) {
 	s.block(s.next(&ledger.ApproveHolder{Asset: s.depositA, Account: address(payee)}, "", bankA),
 		s.next(&ledger.ChooseDeposit{Asset: s.depositA}, "", payee),
 		s.next(&ledger.RevokeHolder{Asset: s.depositB, Account: address(payee)}, "", bankB))
-	applied := 0
-	for i, atA := range simulate() {
-		if !maps.Equal(atA, atB[i]) {
-			t.Fatalf("simulation %d, %+v:\nat bank A: %v\nat bank B: %v", i, probes[i%len(probes)].op, atA, atB[i])
+	applied, answers := 0, simulate()
+	t.Run("the answers are the same at both banks", func(t *testing.T) {
+		for i, atA := range answers {
+			if !maps.Equal(atA, atB[i]) {
+				t.Fatalf("simulation %d, %+v:\nat bank A: %v\nat bank B: %v", i, probes[i%len(probes)].op, atA, atB[i])
+			}
+			if atA[".result.status"] == "applied" {
+				applied++
+			}
 		}
-		if atA[".result.status"] == "applied" {
-			applied++
+		if applied < len(atB)/4 {
+			t.Errorf("only %d of %d simulations were applied", applied, len(atB))
 		}
-	}
-	if applied < len(atB)/4 {
-		t.Errorf("only %d of %d simulations were applied", applied, len(atB))
-	}
+	})
 }

@@ -285,11 +285,13 @@ func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
 	compare("a payee with nearly the whole supply", "applied", func(payee string) ledger.Operation {
 		return transfer(huge(customer, payee, s.depositA, power(125)))
 	})
-	issue := &ledger.Issue{Asset: s.depositA, To: address(customer)}
-	issue.Amount, _ = ledger.MaxAmount.Sub(power(127))
-	if got := s.simulated(s.signIn(bankerKey), bankA, issue); got != "applied issue" {
-		t.Errorf("an issue to a holder of half the largest supply: got %.200q", got)
-	}
+	t.Run("an issue to a holder of half the largest supply", func(t *testing.T) {
+		issue := &ledger.Issue{Asset: s.depositA, To: address(customer)}
+		issue.Amount, _ = ledger.MaxAmount.Sub(power(127))
+		if got := s.simulated(s.signIn(bankerKey), bankA, issue); got != "applied issue" {
+			t.Errorf("got %.200q", got)
+		}
+	})
 	compare("a payment", "notPermitted", func(payee string) ledger.Operation { return transfer(huge(customer, payee, s.depositA, aboveReserve)) })
 	compare("a hold", "notPermitted", func(payee string) ledger.Operation {
 		return new(ledger.CreateHold(s.hold(huge(customer, payee, s.depositA, aboveReserve), day)))
@@ -297,6 +299,23 @@ func TestSimulatingHugeAmountsRevealsNoPayeesBank(t *testing.T) {
 	compare("a settlement", "notPermitted", func(payee string) ledger.Operation {
 		l := huge(customer, payee, s.depositA, power(125))
 		return &ledger.Settle{Legs: []ledger.Leg{l}, Holds: []ledger.Hold{s.hold(l, day), s.hold(l, day)}}
+	})
+}
+
+// A commitment can exceed the imaginary reserve, so a simulation must not read it.
+func TestSimulationRevealsNoHugeCommitment(t *testing.T) {
+	c := newChain(t)
+	c.buildHistory()
+	s := &survey{tables: readTables(c), customer: c.signIn(customerKey)}
+	huge := leg(stranger, supplier, s.depositA, 0)
+	huge.Amount = must(ledger.ParseAmount(new(big.Int).Lsh(big.NewInt(1), 127).String()))
+	s.block(s.next(&ledger.Issue{Asset: s.eur, To: address(bankA), Amount: huge.Amount}, "", issuer),
+		s.next(&ledger.Issue{Asset: s.depositA, To: address(stranger), Amount: huge.Amount}, "", bankA),
+		s.next(new(ledger.CreateHold(s.hold(huge, day))), "", stranger))
+	t.Run("a conversion is applied", func(t *testing.T) {
+		if got := s.simulated(s.customer, customer, transfer(leg(customer, savings, s.depositA, 1))); !strings.HasPrefix(got, "applied") {
+			t.Errorf("got %.200q", got)
+		}
 	})
 }
 
