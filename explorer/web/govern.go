@@ -52,6 +52,19 @@ type memberData struct {
 // Recoveries returns the member's pending recovery, if it has one.
 func (d *memberData) Recoveries() []query.PendingRecovery { return membersData{*d.Member}.Recoveries() }
 
+// NoVote describes why the member has no vote on a proposal.
+func (d *memberData) NoVote(p query.Proposal) string {
+	switch {
+	case p.Status == "open" && d.Status == "active":
+		return "not yet voted"
+	case p.Status == "open":
+		return "cannot vote"
+	case d.Admitted.Height > 0 && p.Due <= d.Admitted.Time:
+		return "not a member then"
+	}
+	return "did not vote"
+}
+
 func (s *site) member(r *http.Request) (*view, error) {
 	ctx := r.Context()
 	m, err := lookUp(r, "member", crypto.ParseAddress, s.q.Member)
@@ -189,7 +202,7 @@ const voteRows = 100
 type proposalData struct {
 	*query.Proposal
 	StatusText string         // describes the status in a sentence
-	Waiting    []query.Member // active members that have not voted
+	Waiting    []query.Member // active members that have not voted on an open proposal
 	Meter      template.HTML
 	Window     window // of Votes
 }
@@ -214,7 +227,7 @@ func (s *site) proposal(r *http.Request) (*view, error) {
 	for _, v := range p.Votes {
 		voted[v.Member] = true
 	}
-	if p.Status == "open" || p.Status == "waiting" {
+	if p.Status == "open" {
 		members, err := s.q.Members(r.Context())
 		if err != nil {
 			return nil, err

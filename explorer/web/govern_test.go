@@ -73,3 +73,23 @@ func TestMemberPageListsItsVotes(t *testing.T) {
 	expect(t, pages, "/members/"+addressOf("m2"), http.StatusOK, `href="/proposals/1"`, "chip-yes", "!did not vote")
 	expect(t, pages, "/members/"+addressOf("m0"), http.StatusOK, `href="/proposals/1"`, "!chip-yes", "did not vote")
 }
+
+func TestPagesReportAMissingVoteOnlyIfTheMemberCouldVote(t *testing.T) {
+	chain := explorertest.New(t, 6)
+	chain.Decide(&ledger.ResolutionAction{Text: "Old"})
+	chain.Decide(&ledger.AdmitMemberAction{Admin: ledgertest.Address("newcomer"), Name: "Newcomer"})
+	later := &ledger.Propose{Actions: ledger.ActionList{&ledger.ResolutionAction{Text: "Later"}}, VotingPeriod: 3600, Delay: 9000}
+	chain.Apply(chain.Sign("m1", later, ""))
+	db := explorertest.SQLite(t).Open(t)
+	indextest.Update(t, db, chain)
+	pages, newcomer := newPages(query.New(db, nil)), "/members/"+addressOf("newcomer")
+	expect(t, pages, newcomer, http.StatusOK, "not a member then", "not yet voted", "!did not vote")
+	expect(t, pages, "/proposals/3", http.StatusOK, "Not yet voted")
+
+	for _, m := range []string{"m0", "m2"} {
+		chain.Apply(chain.Sign(m, &ledger.CastVote{Proposal: 3, Choice: ledger.ChoiceYes}, ""))
+	}
+	indextest.Update(t, db, chain)
+	expect(t, pages, newcomer, http.StatusOK, "did not vote", "!not yet voted")
+	expect(t, pages, "/proposals/3", http.StatusOK, "takes effect after its delay", "!Not yet voted")
+}
