@@ -165,8 +165,9 @@ func (r *Reader) Hold(ctx context.Context, hold crypto.Address) (*Hold, error) {
 
 // holdEntries joins the positions that involve a hold to entries, of which the caller selects the payer's. One position
 // can have a movement for every customer, so the query must not start from movements. Sides 0 and 1 concern no hold.
+// Entries of other holds are excluded here: as a filter of the page, they would change its length and cursor.
 const holdEntries = "(SELECT s.subject, s.position, e.n, e.account, e.asset FROM subjects s CROSS JOIN entries e" +
-	" WHERE e.position = s.position AND e.side > 1) k"
+	" WHERE e.position = s.position AND e.side > 1 AND (SELECT hold FROM movements WHERE position = e.position AND n = e.n) = s.subject) k"
 
 // HoldHistory lists a hold's placement, captures and release. A bound key must have the payer or the payee: the events
 // of captures and releases do not name the arbiter.
@@ -186,7 +187,6 @@ func (r *Reader) HoldHistory(ctx context.Context, h *Hold, p Page) (*List[Moveme
 			columns: movementColumns,
 			joins:   q.db.JoinMovement() + " " + movementJoins,
 		}
-		l.only("m.hold = ?", h.Hold[:])
 		out := page(q, l, q.matchCursor(p, h.Hold), scanMovement)
 		q.present(viewpoint{}, pointersTo(out.Items)...)
 		return out
