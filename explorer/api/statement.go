@@ -141,7 +141,7 @@ func (f statementFile) balanceRow(kind string, at uint64, b query.BalancePoint, 
 	row[10], row[11] = describe.PlainDecimal(b.Available, f.Decimals), describe.PlainDecimal(b.Held, f.Decimals)
 	row[14], row[17] = strconv.FormatUint(f.AsOf.Height, 10), text(f.Symbol)
 	balance, _ := b.Available.Add(b.Held) // the parts of one balance cannot overflow
-	row[24] = describe.PlainDecimal(balance, f.Decimals)
+	row[slices.Index(statementColumns, "balance")] = describe.PlainDecimal(balance, f.Decimals)
 	return row
 }
 
