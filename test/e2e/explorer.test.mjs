@@ -408,6 +408,19 @@ test("a page with a warning about the index does not say that it is live", async
   await context.close();
 });
 
+test("a page reloads once if the network restarts at a lower height", async () => {
+  const context = await newContext();
+  await context.route("**/api/v1/events?*", (route) => route.abort()); // a broken stream makes the page check the status often
+  await context.route("**/api/v1/status", async (route) => route.fulfill({ json: { ...(await api("/status")), height: 0 } }));
+  const page = await context.newPage();
+  await page.goto(site + paths.blocks);
+  await page.waitForEvent("load");
+  await page.evaluate(() => (window.kept = true));
+  for (let checks = 0; checks < 3; checks++) await page.waitForResponse("**/api/v1/status");
+  assert.ok(await page.evaluate(() => window.kept), "the page reloaded again");
+  await context.close();
+});
+
 test("a newcomer goes from search to transfer, block, account, member and proposal by links alone", async () => {
   const { context, page, faults } = await watched({});
   const hash = paths["many-signers"].split("/").at(-1);

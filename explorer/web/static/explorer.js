@@ -140,6 +140,21 @@ let statusDue = Date.now() + STATUS_MS;
 // checkStatusIn makes the next check of the status happen within a number of milliseconds.
 const checkStatusIn = (delay) => (statusDue = Math.min(statusDue, Date.now() + delay));
 
+// lostHeight is the page's height at the previous check of the status, if the status was below it, and otherwise 0.
+let lostHeight = 0;
+// reloadMayHelp is false on a reloaded page until the status has reached its height, so that reloads cannot loop.
+let reloadMayHelp = performance.getEntriesByType("navigation")[0]?.type !== "reload";
+
+// restarted reports whether the indexed height has stayed below the page's for two checks. That happens if the network
+// starts again from the same genesis.
+function restarted(indexed, shown) {
+  if (indexed < lostHeight) return reloadMayHelp;
+  lostHeight = indexed < shown ? shown : 0;
+  if (lostHeight) checkStatusIn(RETRY_MS);
+  else reloadMayHelp = true;
+  return false;
+}
+
 // watchStatus runs on every page that updates itself. It reloads the page if the network was replaced, or if the
 // page's warning banners no longer match the index status. Otherwise it passes the indexed height to onHeight.
 async function watchStatus(onHeight = () => {}) {
@@ -147,6 +162,7 @@ async function watchStatus(onHeight = () => {}) {
     await new Promise((resolve) => setTimeout(resolve, 250));
     if (document.hidden || Date.now() < statusDue) continue;
     statusDue = Date.now() + STATUS_MS;
+    const shown = Number(document.body.dataset.height);
     const status = await request("/api/v1/status", STATUS_MS).then((response) => response.ok && response.json()).catch(() => null);
     recordContact("status", Boolean(status));
     if (!status) {
@@ -155,7 +171,7 @@ async function watchStatus(onHeight = () => {}) {
     }
     const replaced = `${status.chainId} ${status.genesisTime}` !== document.body.dataset.genesis;
     const wrong = status.behind || status.differences > 0 || Boolean(status.error);
-    if (replaced || wrong !== WARNED) location.reload();
+    if (replaced || restarted(status.height, shown) || wrong !== WARNED) location.reload();
     onHeight(status.height);
   }
 }
@@ -173,10 +189,7 @@ function follow(onBlock, onConnection = () => {}, filter = "") {
     newest = Math.max(newest, Number(document.body.dataset.height));
     source = new EventSource(`${ROOT}/api/v1/events?after=${newest}${filter}`);
     source.addEventListener("open", () => onConnection(true));
-    source.addEventListener("block", (event) => {
-      recordContact("stream", true);
-      onBlock((newest = Math.max(newest, Number(event.lastEventId))), event);
-    });
+    source.addEventListener("block", (event) => onBlock((newest = Math.max(newest, Number(event.lastEventId))), event));
     source.addEventListener("status", () => checkStatusIn(RETRY_MS)); // the delay ignores brief changes
     source.addEventListener("error", () => {
       onConnection(false);
