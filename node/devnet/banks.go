@@ -11,10 +11,11 @@ import (
 	"github.com/tallystick/tallystick/node/setup/layout"
 )
 
+// demoFirstBank is the index of the first bank's keys in the devnet's mnemonic: its issuer, and then its customers.
+const demoFirstBank uint32 = 300
+
 const (
-	// demoFirstBank is the index of the first bank's keys in the devnet's mnemonic: its issuer, and then its customers.
-	demoFirstBank uint32 = 300
-	demoCustomers        = 2 // of each bank
+	demoCustomers = 2 // of each bank
 	// demoDeposit is each customer's first balance, in cents. The bank's reserve covers it fully.
 	demoDeposit = 1_000_000_00
 )
