@@ -59,3 +59,33 @@ func TestAcceptanceEndsWhenAnotherPaymentMatches(t *testing.T) {
 	f.payCopy(first, "a/1")
 	f.expect(f.trySign(second, f.keys[1]), http.StatusConflict, "2 more transactions or drafts")
 }
+
+// Only the journals link these exports. No row has an exact duplicate.
+func TestEarlierUploadConsentEndsWhenAnotherExportMatches(t *testing.T) {
+	f := newFixture(t)
+	export := func(reference string) string { return f.pain001(reference, "Invoice 77") }
+	f.pay(f.uploaded(export("E-1"), ""))
+	ticked := formOf(f.upload(export("E-2"), "").raw)
+	colleague := f.uploaded(export("E-3"), formOf(f.upload(export("E-3"), "").raw))
+	r := f.upload(export("E-2"), ticked)
+	if r.status == http.StatusSeeOther {
+		f.pay(r.url)
+		f.pay(colleague)
+		t.Fatal("the invoice was paid three times, and no page asked about two other payments")
+	}
+	f.expect(r, http.StatusConflict, "1 more payment")
+	f.pay(f.uploaded(export("E-2"), formOf(r.raw)))
+}
+
+// The clerk must choose the file again after a finding, and can choose another one.
+func TestAcceptanceCoversOnlyTheRowThatThePageShowed(t *testing.T) {
+	f := newFixture(t)
+	f.pay(f.uploaded(f.csv("1.00,A-1,", "9.00,A-2,"), ""))
+	ticked := formOf(f.upload(f.csv("1.00,A-1,"), "").raw)
+	r := f.upload(f.csv("9.00,A-2,"), ticked)
+	if r.status == http.StatusSeeOther {
+		f.pay(r.url)
+		t.Fatal("the consent for A-1 paid A-2 twice")
+	}
+	f.pay(f.uploaded(f.csv("9.00,A-2,"), formOf(r.raw)))
+}

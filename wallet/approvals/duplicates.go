@@ -76,6 +76,7 @@ func findingOf(r payrun.Resemblance) string {
 // repeatFindings groups the rows that repeat other payments. An acceptance lasts when the other draft is paid, unless
 // that draft was stalled: the user then probably expected it never to be paid.
 func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map[crypto.Hash]bool) (findings []finding) {
+	legs := describe.Outflows(op)
 	for _, f := range []finding{
 		{Name: duplicates, Consent: "I accept that the same payment can be made twice"},
 		{Name: repeatedRows, Consent: "Each of the equal rows is due"},
@@ -88,6 +89,7 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 				continue
 			}
 			lines = append(lines, rowText(describe.RowOfLeg(op, r.Leg), r))
+			facts = append(facts, legs[r.Leg]) // a form can be sent again with another row in this position
 			for _, id := range r.Others {
 				facts = append(facts, r.Leg, id, stalled[id])
 			}

@@ -263,10 +263,12 @@ func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, repeated
 		}
 	}
 	var rows []string
+	var legs []ledger.Leg
 	for row := range run.Rows {
 		r, repeats := run.repeats[row]
 		if repeats && (r.conflict || reported[row] != duplicates && reported[row] != reusedReference) {
 			rows = append(rows, fmt.Sprintf("row %d: %s", row+1, r.Reason))
+			legs = append(legs, d.File.Body.Op.(*ledger.Transfer).Legs[row])
 			report(earlierUpload, row, repeated.is(nil, r.Hash), r.Reason)
 		}
 	}
@@ -276,7 +278,7 @@ func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, repeated
 	decided, notes := decisionIn(p.Request, compared.findings), file.Notes
 	if len(rows) > 0 {
 		decided.findings = append(decided.findings,
-			finding{Name: earlierUpload, digest: digestOf(rows), Consent: "I accept that rows of an earlier file can be paid again"})
+			finding{Name: earlierUpload, digest: digestOf(rows, legs), Consent: "I accept that rows of an earlier file can be paid again"})
 		notes = slices.Insert(notes, 0, "The clerk has accepted that these rows may repeat an earlier file:\n"+firstLines(rows))
 	}
 	for i, f := range decided.findings {

@@ -112,6 +112,7 @@ type match struct {
 	evidence evidence
 	later    bool // the user's decision to repeat payments was made before this one
 	reused   bool // the row is a Reuse
+	others   int  // for sameInvoice, the number of further payments that conflict in the same way
 }
 
 // describe returns a sentence about the payment that the given row may repeat.
@@ -141,6 +142,9 @@ func (m match) describe(row payment) string {
 	case m.evidence == beforePeriod:
 		return "reused reference: an equal payment with " + reference + " " + when + ", before the duplicate period"
 	case m.evidence == sameInvoice:
+		if m.others > 0 {
+			when += "; the row also matches " + describe.Count(uint64(m.others), "more payment", "more payments")
+		}
 		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + when
 	case m.evidence == otherInvoice:
 		return "conflict: a payment with " + reference + " but another invoice text " + when
@@ -256,7 +260,7 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
 			if c := list[next[s]]; !paired[c] && fits(c, row) {
-				paired[c], p.matches[index] = e == sameReference, match{candidate: c, evidence: e}
+				paired[c], p.matches[index] = e == sameReference, match{candidate: c, evidence: e, others: len(list) - 1}
 				return true
 			}
 		}
