@@ -1,9 +1,13 @@
 package rpc
 
 import (
+	"encoding/json"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -32,4 +36,76 @@ func TestDebitFilterRevealsNothingAboutOtherCustomersPayees(t *testing.T) {
 		}
 	}
 	k.fails("notPermitted", bob, "ledger_listDebits", k.shop, asset, 0, nil, []crypto.Address{bob})
+}
+
+// allDebits pages through Bob's debits. pruned reports that the list ended with the error notKept.
+func allDebits(t *testing.T, h *harness, since ledger.UnixTime, limit int, filters ...any) (items []wire.HistoryItem, calls int, pruned bool) {
+	t.Helper()
+	for cursor := (*string)(nil); ; {
+		a := h.call(t, "ledger_listDebits", append([]any{bob, h.node.net.Settlement, uint64(since), pageOf(limit, cursor)}, filters...)...)
+		if calls++; a.Error != nil && a.Error.Code == wire.CodeNotFound {
+			return items, calls, true
+		}
+		var page wire.HistoryPage
+		if err := json.Unmarshal(a.Result, &page); err != nil || len(page.Items) > limit {
+			t.Fatalf("%d items for the limit %d: %v, %+v", len(page.Items), limit, err, a.Error)
+		}
+		if items, cursor = append(items, page.Items...), page.Next; cursor == nil {
+			return items, calls, false
+		}
+	}
+}
+
+// Bob and the shop are busy at different times, so consecutive pages read different histories.
+func TestFilteredDebitsAreThoseOfTheWholeList(t *testing.T) {
+	const blocks = 40
+	k, random := newBank(t), rand.New(rand.NewPCG(1, 0))
+	payees := []crypto.Address{alice, alice, alice, k.notary, k.notary, bob, founder}
+	for block := range blocks {
+		for range 1 + random.IntN(3) {
+			from := []crypto.Address{bob, k.shop}[(block/10+random.IntN(5)/4)%2]
+			leg := func(from crypto.Address) ledger.Leg {
+				return k.leg(from, payees[random.IntN(len(payees)-1)], 1+random.Uint64N(3), "")
+			}
+			k.queue(from, transferOfLegs([]ledger.Leg{leg(from), leg([]crypto.Address{from, from, bob}[random.IntN(3)])}[:1+random.IntN(2)]...))
+		}
+		k.node.commit(t)
+	}
+	h := k.unbound()
+	for range 200 {
+		k.node.gone = ledger.Height(max(random.IntN(blocks)-blocks/2, 0))
+		since, chosen := genesisTime+ledger.UnixTime(random.IntN(blocks/2)), []crypto.Address{payees[random.IntN(len(payees))], payees[random.IntN(len(payees))]}
+		sieve, amount := wire.NewSieve(100), ledger.NewAmount(1+random.Uint64N(3))
+		sieve.AddAmount(chosen[0], amount)
+		filters := []any{chosen, wire.Bytes(sieve)}[:1+random.IntN(2)]
+		want, _, wantPruned := allDebits(t, h, since, 1000)
+		want = slices.DeleteFunc(want, func(item wire.HistoryItem) bool {
+			return !slices.ContainsFunc(item.Receipt.Events, func(e wire.Event) bool {
+				return e.From == bob && slices.Contains(chosen, e.To) && (len(filters) == 1 || e.To == chosen[0] && e.Amount == amount)
+			})
+		})
+		got, _, pruned := allDebits(t, h, since, 1+random.IntN(6), filters...)
+		if pruned != wantPruned || !slices.EqualFunc(got, want, func(a, b wire.HistoryItem) bool { return *a.Hash == *b.Hash }) {
+			t.Fatalf("pruned to %d, since %d, %v: got %d items (%t), want %d (%t)", k.node.gone, since, filters, len(got), pruned, len(want), wantPruned)
+		}
+	}
+}
+
+func TestDebitsToAPayeeCostTheShorterOfTheTwoHistories(t *testing.T) {
+	for _, busy := range []string{"payer", "payee"} {
+		k := newBank(t)
+		k.do(k.shop, transferOfLegs(k.leg(k.shop, alice, 1, ""))) // block 1 is pruned below
+		k.do(k.shop, transferOfLegs(k.leg(k.shop, alice, 1, "")))
+		paid := k.do(bob, transferOfLegs(k.leg(bob, k.notary, 1, "")))
+		for range 20 {
+			leg := map[string]ledger.Leg{"payer": k.leg(bob, alice, 1, ""), "payee": k.leg(k.shop, k.notary, 1, "")}[busy]
+			k.do(leg.From, transferOfLegs(leg))
+		}
+		for _, k.node.gone = range []ledger.Height{0, 1} {
+			items, calls, pruned := allDebits(t, k.unbound(), genesisTime+3, 2, []crypto.Address{k.notary})
+			if len(items) != 1 || *items[0].Hash != paid.Hash || calls != 1 || pruned {
+				t.Errorf("a busy %s, pruned to %d: %d items in %d calls, pruned is %t", busy, k.node.gone, len(items), calls, pruned)
+			}
+		}
+	}
 }

@@ -425,6 +425,29 @@ func (m *memory) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 	return found[:min(len(found), q.Limit)], m.fail
 }
 
+func (m *memory) HeightSince(since ledger.UnixTime) (first ledger.Height, _ error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	first = 1
+	for _, d := range m.done {
+		if d.Height > m.gone && d.Time < since {
+			first = d.Height + 1
+		}
+	}
+	return first, m.fail
+}
+
+func (m *memory) DebitEvents(_ crypto.Address, at ledger.Place) (events []ledger.Event, err error) {
+	d, err := m.ResultsAt(at)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range d.Receipts[0].Events {
+		events = append(events, e.Event)
+	}
+	return events, nil
+}
+
 // FindPayment finds nothing, because these tests send no payments with an idempotency key.
 func (m *memory) FindPayment(context.Context, crypto.Address, crypto.Hash) (*wire.FoundPayment, error) {
 	m.mu.Lock()

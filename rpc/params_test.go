@@ -10,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // validParams is one valid list of parameters for each method.
@@ -25,7 +26,7 @@ func validParams(t testing.TB, h *harness) map[string][]any {
 		"ledger_getBalance": {alice, bob, 0}, "ledger_getAsset": {"EUR"}, "ledger_listAssets": {map[string]any{"limit": 1}}, "rpc_discover": {},
 		"ledger_getAccountInfo": {alice, 0}, "ledger_listBalances": {alice, map[string]any{"limit": 1}, 0}, "ledger_listOpenProposals": {},
 		"ledger_findPayment": {alice, crypto.Hash{1}},
-		"ledger_listDebits":  {alice, bob, 0, map[string]any{"limit": 1}, []any{bob}},
+		"ledger_listDebits":  {alice, bob, 0, map[string]any{"limit": 1}, []any{bob}, "0xff"},
 		"ledger_listMembers": {map[string]any{"limit": 1}}, "ledger_getMember": {alice}, "ledger_listValidators": {},
 		"ledger_listProposals": {map[string]any{"limit": 1}}, "ledger_getProposal": {1}, "ledger_getParams": {},
 		"ledger_subscribe": {
@@ -98,6 +99,7 @@ var badValues = map[string][]string{
 	wanted("ledger_listDebits", 4): {
 		`1`, `{}`, `[]`, `[1]`, `[null]`, `["0x12"]`, someAddress, `[` + strings.Repeat(someAddress+`,`, ledger.MaxLegs) + someAddress + `]`,
 	},
+	wanted("ledger_listDebits", 5): {`1`, `[]`, `"0x"`, `"ff"`, `"0xf"`, `"0x` + strings.Repeat("00", wire.MaxSieveBytes+1) + `"`},
 	wanted("ledger_pending", 0): {
 		`1`, `[]`, someAddress, `{"account":"EUR"}`, `{"account":1}`, `{"sender":` + someAddress + `}`,
 		`{"account":` + someAddress + `,"account":null}`,

@@ -9,13 +9,16 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
-	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// maxDebitEvents is the number of examined events at which a page of debits ends. It bounds the work spent on
-// large receipts that do not match.
-const maxDebitEvents = 4 * ledger.MaxLegs
+const (
+	// maxDebitEvents is the number of examined events at which a page of debits ends. It bounds the work spent on
+	// large receipts that do not match.
+	maxDebitEvents = 4 * ledger.MaxLegs
+	// sievedPerItem is the number of transactions that a page with a sieve may examine for each item of its limit.
+	sievedPerItem = 16
+)
 
 // debitFilter selects the legs that paid an asset from an account, in blocks whose time is at least `since`. For a
 // deposit asset, it also selects those in the others with the same reserve asset, because they can pay the same bills.
@@ -24,6 +27,7 @@ type debitFilter struct {
 	reserveAsset   crypto.Address // zero unless the asset is a deposit asset
 	since          ledger.UnixTime
 	payees         map[crypto.Address]bool // nil for any payee
+	sieve          wire.Sieve              // nil for any amount and reference
 }
 
 // debitQuery has the parameters of ledger_listDebits.
@@ -36,6 +40,7 @@ func takeDebitQuery(req *jsonrpc.Request) (q debitQuery) {
 	q.filter = debitFilter{account: takeOwnAccount(req), asset: req.Address(), since: ledger.UnixTime(takeWholeNumber(req))}
 	q.page = takeHistoryPage(req)
 	q.filter.payees = takePayees(req)
+	q.filter.sieve = takeSieve(req)
 	return q
 }
 
@@ -61,12 +66,30 @@ func takePayees(req *jsonrpc.Request) map[crypto.Address]bool {
 	return payees
 }
 
-// matches reports whether the filter selects a leg in the events.
-func (f debitFilter) matches(state ledger.Reader, events []wire.Event) (bool, error) {
-	others := map[crypto.Address]bool{}
+func takeSieve(req *jsonrpc.Request) wire.Sieve {
+	sieve := req.Bytes()
+	if sieve != nil && (len(sieve) == 0 || len(sieve) > wire.MaxSieveBytes) {
+		req.Fail("has %d bytes", len(sieve))
+	}
+	return wire.Sieve(sieve)
+}
+
+// legsIn returns the account's legs among some events.
+func (f debitFilter) legsIn(events []ledger.Event) (legs []ledger.Leg) {
 	for i := range events {
-		switch leg, ok := events[i].Leg(); {
-		case !ok || leg.From != f.account || f.payees != nil && !f.payees[leg.To]:
+		if leg, ok := events[i].Leg(); ok && leg.From == f.account {
+			legs = append(legs, leg)
+		}
+	}
+	return legs
+}
+
+// matches reports whether the filter selects one of the account's legs.
+func (f debitFilter) matches(state ledger.Reader, legs []ledger.Leg) (bool, error) {
+	others := map[crypto.Address]bool{}
+	for _, leg := range legs {
+		switch {
+		case f.payees != nil && !f.payees[leg.To], f.sieve != nil && !f.sieve.Passes(leg):
 		case leg.Asset == f.asset:
 			return true, nil
 		case !f.reserveAsset.IsZero():
@@ -81,12 +104,15 @@ func (f debitFilter) matches(state ledger.Reader, events []wire.Event) (bool, er
 	return false, nil
 }
 
-// listDebits returns the part of an account's history that matches the filter. It never reads a payee's history,
-// because the cursors or the time taken would then reveal that history to a bound key.
+// listDebits returns the part of an account's history that matches the filter.
 func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, query debitQuery) (any, error) {
 	f, p := query.filter, query.page
 	top := a.node.Height()
-	q := PlaceQuery{Account: &f.account, Asset: &f.asset, From: ledger.FirstPlace(1), To: ledger.LastPlace(top), Descending: true, Limit: p.limit + 1}
+	first, err := a.node.HeightSince(f.since)
+	if err != nil {
+		return nil, err
+	}
+	q := PlaceQuery{Account: &f.account, Asset: &f.asset, From: ledger.FirstPlace(first), To: ledger.LastPlace(top), Descending: true}
 	if p.after != nil {
 		if p.after.place.Height > top {
 			return nil, unknownHeight(p.after.place.Height, top)
@@ -110,43 +136,55 @@ func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, query debitQue
 	return a.debitPage(req.Binding(), state, f, q, p.limit)
 }
 
-// debitPage examines up to limit positions of the query.
+// debitPage returns up to limit items from the newest positions of the query.
 func (a *API) debitPage(b *apikey.Binding, state ledger.Reader, f debitFilter, q PlaceQuery, limit int) (jsonrpc.RawResult, error) {
-	places, partly, err := a.retainedPlaces(q)
+	span, searched := limit, f.payees
+	if b != nil {
+		searched = nil // the cursors and the time taken would reveal a payee's history
+	} else if f.sieve != nil {
+		span *= sievedPerItem
+	}
+	q.Limit = span + 1
+	places, partly, err := retainedPlaces(q, func(q PlaceQuery) ([]ledger.Place, error) { return a.debitPlaces(q, searched) })
 	if err != nil {
 		return nil, err
 	}
 	page, examined := newHistoryPage(limit), 0
 	page.more = partly
 	for i, at := range places {
-		if i == limit || page.full() || examined >= maxDebitEvents {
+		if i == span || page.full() || examined >= maxDebitEvents {
 			page.more = true
 			break
 		}
 		page.last = historyCursor{place: at}
-		if at.Index == ledger.OwnEvents {
-			continue
-		}
-		done, err := a.indexedResults(at)
+		cost, err := a.addDebit(page, b, state, f, at)
 		if err != nil {
 			return nil, err
 		}
-		if done.Time < f.since {
-			page.more = false
-			break
-		}
-		// Only visible events count, or the end of a page would reveal the size of other customers' transactions.
-		events := visible.Receipt(b, done.Receipts[0]).Events
-		examined += len(events)
-		matches, err := f.matches(state, events)
-		if err != nil {
-			return nil, err
-		}
-		if matches {
-			if err := page.add(b, &q, at, done, 0); err != nil {
-				return nil, err
-			}
-		}
+		examined += cost
 	}
 	return page.json(), nil
+}
+
+// addDebit adds the transaction at a position to the page if it matches, and returns the number of examined events.
+func (a *API) addDebit(page *historyPage, b *apikey.Binding, state ledger.Reader, f debitFilter, at ledger.Place) (examined int, err error) {
+	if at.Index == ledger.OwnEvents {
+		return 0, nil
+	}
+	events, err := a.node.DebitEvents(f.account, at)
+	if err != nil {
+		return 0, err
+	}
+	legs := f.legsIn(events)
+	if examined = len(events); b != nil {
+		examined = len(legs) // or the end of a page would reveal the size of other customers' transactions
+	}
+	if matches, err := f.matches(state, legs); err != nil || !matches {
+		return examined, err
+	}
+	done, err := a.indexedResults(at)
+	if err != nil {
+		return 0, err
+	}
+	return examined, page.addReceipt(b, at, done)
 }

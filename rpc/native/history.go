@@ -120,7 +120,7 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 		}
 		q.To, skip = last, from.events
 	}
-	places, partly, err := a.retainedPlaces(q)
+	places, partly, err := retainedPlaces(q, a.node.Places)
 	if err == nil && len(places) == 0 {
 		err = earlier
 	}
@@ -147,12 +147,12 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 
 // retainedPlaces runs a descending query. If the query reaches pruned blocks, it returns the retained positions and
 // sets partly. The caller must then offer a next page, for which retainedPlaces returns the *NotKeptError.
-func (a *API) retainedPlaces(q PlaceQuery) (places []ledger.Place, partly bool, err error) {
-	places, err = a.node.Places(q)
+func retainedPlaces(q PlaceQuery, find func(PlaceQuery) ([]ledger.Place, error)) (places []ledger.Place, partly bool, err error) {
+	places, err = find(q)
 	gone, partly := errors.AsType[*NotKeptError](err)
 	if partly {
 		q.From = ledger.FirstPlace(gone.From)
-		if places, err = a.node.Places(q); err == nil && len(places) == 0 {
+		if places, err = find(q); err == nil && len(places) == 0 {
 			err = gone
 		}
 	}
@@ -195,11 +195,7 @@ func (h *historyPage) json() jsonrpc.RawResult {
 // event. The page must not be full.
 func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
 	if len(done.Receipts) > 0 {
-		receipt := visible.Receipt(b, done.Receipts[0])
-		return h.write(historyCursor{place: at}, &wire.HistoryItem{
-			Height: uint64(at.Height), Index: &receipt.Index, Hash: &receipt.Hash,
-			BlockHash: done.Hash, BlockTime: uint64(done.Time), Receipt: receipt, Events: []wire.Event{},
-		})
+		return h.addReceipt(b, at, done)
 	}
 	read, err := q.blockEvents(b, done)
 	if err != nil {
@@ -218,6 +214,15 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 	}
 	h.more = true
 	return nil
+}
+
+// addReceipt is add for the position of a transaction.
+func (h *historyPage) addReceipt(b *apikey.Binding, at ledger.Place, done *feed.BlockResults) error {
+	receipt := visible.Receipt(b, done.Receipts[0])
+	return h.write(historyCursor{place: at}, &wire.HistoryItem{
+		Height: uint64(at.Height), Index: &receipt.Index, Hash: &receipt.Hash,
+		BlockHash: done.Hash, BlockTime: uint64(done.Time), Receipt: receipt, Events: []wire.Event{},
+	})
 }
 
 // eventReader returns up to HistoryEvents events from an offset, and the offset of the next event, or 0 if none remain.

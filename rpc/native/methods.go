@@ -23,6 +23,7 @@ const (
 	formSubject       = "an account's address, or an object with one of account (an address), asset (an address or symbol) and reference (1 to 35 bytes)"
 	formPendingFilter = "an object {account} with the sender's address"
 	formPayees        = "a list of 1 to 4096 addresses"
+	formSieve         = "a Bloom filter: 0x and 1 to 262144 bytes in hex"
 	formFollow        = `"newBlocks" or "receipts"`
 	formOptions       = "an object {account, asset, member, reference, cursor:{height, index}}; all fields are optional, and newBlocks accepts only cursor"
 	formID            = "a subscription id returned by ledger_subscribe"
@@ -207,7 +208,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Name: "ledger_listDebits", Handle: jsonrpc.With1(takeDebitQuery, a.listDebits),
 			Params: []jsonrpc.Param{
 				jsonrpc.Required("address", formAddress), jsonrpc.Required("asset", formAddress), jsonrpc.Optional("since", formWholeNumber), paramPage,
-				jsonrpc.Optional("payees", formPayees),
+				jsonrpc.Optional("payees", formPayees), jsonrpc.Optional("sieve", formSieve),
 			},
 			Heavy: true,
 			Bound: jsonrpc.Filter(jsonrpc.With1(takeDebitQuery, a.listDebits)),

@@ -304,9 +304,10 @@ var nativeDocs = map[string]methodDoc{
 		summary: "List the transactions that transferred an asset from an account, newest first.",
 		description: "The items are those of ledger_getHistory that have a `transfer` or `paidOut` event from the account, " +
 			"including payments by its spenders. Captures, redemptions, clawbacks and `reservesMoved` events are not listed. " +
-			"Each call examines up to `limit` transactions that the account sent or that debited it, " +
-			"so incoming payments cost nothing. A page can therefore be empty; continue until `next` is null. " +
-			"A pruned node returns the error notKept after its last item, unless it has found an item older than `since`.",
+			"Each call examines up to `limit` transactions that the account sent or that debited it, so incoming payments cost nothing. " +
+			"Unless the API key is bound, it examines those of the payees instead if they are fewer, and 16 times as many with a `sieve`. " +
+			"A page can therefore be empty; continue until `next` is null. " +
+			"A pruned node returns the error notKept after its last item, unless it has a block older than `since`.",
 		params: []paramDoc{
 			{"address", schemaOf[crypto.Address](), "The debited account."},
 			{"asset", schemaOf[crypto.Address](), "The asset's address. A deposit asset also selects the others with the same reserve asset, " +
@@ -315,6 +316,7 @@ var nativeDocs = map[string]methodDoc{
 			paramPage,
 			{"payees", schemaNamed("Payees"), "Return only the transactions in which the account transferred the asset to one of these 1 to 4096 addresses. " +
 				"Defaults to any payee."},
+			{"sieve", schemaNamed("Sieve"), "Return only the transactions in which such a transfer passes this filter. Defaults to any amount and reference."},
 		},
 		result: returns("page", schemaOf[wire.HistoryPage]()),
 		errors: []int{wire.CodeNotFound},

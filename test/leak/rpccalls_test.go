@@ -138,6 +138,8 @@ func (c *chain) valuesBySchema(s subject, schema string) ([]any, bool) {
 		return []any{nil, object{"limit": 2}}, true
 	case "Payees":
 		return []any{nil, []any{s.account()}}, true
+	case "Sieve":
+		return []any{nil, "0xff"}, true
 	case "PendingFilter":
 		return []any{nil, object{"account": s.account()}}, true
 	case "AllowanceID":

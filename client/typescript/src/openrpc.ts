@@ -1539,6 +1539,9 @@ export type Settle = {
   holds?: Array<Hold>;
 };
 
+/** A Bloom filter of 1 to 262144 bytes, in 0x hex. A transfer has two keys, which begin with the payee's 20 bytes. One continues with `=` and the amount in base units, in decimal. The other continues with `#` and the reference's ASCII digits, without the zeros. The SHA-256 hash of a key is read as eight big-endian 32-bit numbers. Each of them, modulo the number of bits, selects a bit; bit 0 is the lowest of the first byte. A transfer passes if all the bits of either key are set, or if its reference has a character outside ASCII that is not a letter */
+export type Sieve = string;
+
 /** One signature of a native transaction, and the address recovered from it. */
 export type Signature = {
   scheme: 0 | 1;
@@ -1846,7 +1849,7 @@ export type Methods = {
   /** List the history of an account, asset or reference with full receipts, newest first. */
   ledger_getHistory: { params: [subject: HistorySubject, page?: Page]; result: HistoryPage };
   /** List the transactions that transferred an asset from an account, newest first. */
-  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page, payees?: Payees]; result: HistoryPage };
+  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page, payees?: Payees, sieve?: Sieve]; result: HistoryPage };
   /** List this node's pending transactions in order of arrival, with the reason why each is pending. */
   ledger_pending: { params: [filter?: PendingFilter, page?: Page]; result: PendingPage };
   /** List this node's connected and missing peers. */

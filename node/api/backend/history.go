@@ -1,6 +1,7 @@
 package backend
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,15 @@ func (b *Backend) Places(q native.PlaceQuery) ([]ledger.Place, error) {
 		return nil, errors.Join(err, &native.NotKeptError{From: base + 1})
 	}
 	return places, err
+}
+
+func (b *Backend) HeightSince(since ledger.UnixTime) (ledger.Height, error) {
+	return b.Index.HeightSince(since)
+}
+
+func (b *Backend) DebitEvents(account crypto.Address, at ledger.Place) ([]ledger.Event, error) {
+	events, err := b.Index.DebitEvents(account, at)
+	return events, cmp.Or(b.checkRetained(at.Height), err)
 }
 
 func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {

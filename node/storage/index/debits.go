@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -30,14 +31,51 @@ func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
 	}
 	defer x.watch(&err)
 	q = x.retained(q)
+	if places, err = x.sentPlaces(q); err != nil {
+		return nil, err
+	}
+	debited, err := x.otherSendersPlaces(q)
+	if err != nil {
+		return nil, err
+	}
+	places = append(places, debited...)
+	slices.SortFunc(places, func(a, b ledger.Place) int { return b.Compare(a) })
+	places = slices.Compact(places) // a transaction can debit several assets
+	return places[:min(len(places), q.Limit)], nil
+}
+
+// largeReceiptBytes is the size above which decoding a receipt costs more than looking for its debit keys.
+const largeReceiptBytes = 4 << 10
+
+// DebitEvents returns the events of the transaction at an indexed position. It returns none for a large transaction that
+// has not debited the account, so that strangers cannot make a search of a payee's history expensive. A missing receipt is
+// an error unless its block is pruned, so the caller must check Base afterwards.
+func (x *Index) DebitEvents(account crypto.Address, at ledger.Place) (events []ledger.Event, err error) {
+	defer x.watch(&err)
+	raw, err := x.db.Get(key(spaceReceipt, placeBytes(at)))
+	if err != nil || at.Height <= x.Base() {
+		return nil, err
+	}
+	var r Receipt
+	if head := r.decodeHead(raw); head.err == nil && r.Sender != account && len(raw) > largeReceiptBytes && x.backfilled.Load() {
+		debited, err := x.otherSendersPlaces(Query{Account: &account, Asset: &crypto.Address{}, From: at, To: at, Limit: 1})
+		if len(debited) == 0 {
+			return nil, err
+		}
+	}
+	if err := r.decode(raw); err != nil {
+		return nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
+	}
+	return r.Events, nil
+}
+
+// otherSendersPlaces returns, in no order, up to q.Limit positions for each asset at which another sender debited it.
+func (x *Index) otherSendersPlaces(q Query) (places []ledger.Place, err error) {
 	assets := []crypto.Address{*q.Asset}
 	if q.Asset.IsZero() {
 		if assets, err = x.debitedAssets(*q.Account); err != nil {
 			return nil, err
 		}
-	}
-	if places, err = x.sentPlaces(q); err != nil {
-		return nil, err
 	}
 	for _, asset := range assets {
 		debited, err := x.placesUnder(key(spaceDebit, q.Account[:], asset[:]), q)
@@ -46,9 +84,7 @@ func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
 		}
 		places = append(places, debited...)
 	}
-	slices.SortFunc(places, func(a, b ledger.Place) int { return b.Compare(a) })
-	places = slices.Compact(places) // a transaction can debit several assets
-	return places[:min(len(places), q.Limit)], nil
+	return places, nil
 }
 
 // debitedAssets returns the assets that other senders have transferred from an account. It reads one key for each.

@@ -1,9 +1,11 @@
 package index
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sort"
 
 	"github.com/ethereum/go-ethereum/rlp"
 
@@ -39,6 +41,22 @@ func (x *Index) block(height ledger.Height) (*BlockInfo, error) {
 		return nil, fmt.Errorf("block record %d: %w", height, err)
 	}
 	return &BlockInfo{height, r.Hash, ledger.UnixTime(r.Time), r.Root}, nil
+}
+
+// HeightSince returns the first height whose block time is at least since, or the height after the last block. It returns
+// 1 unless a retained block is older, because a pruned block may be the first.
+func (x *Index) HeightSince(since ledger.UnixTime) (first ledger.Height, err error) {
+	defer x.watch(&err)
+	base := x.Base()
+	older := sort.Search(int(max(x.Height(), base)-base), func(i int) bool {
+		block, failure := x.block(base + 1 + ledger.Height(i))
+		err = cmp.Or(err, failure)
+		return block == nil || block.Time >= since // nil if it has just been pruned
+	})
+	if older == 0 {
+		return 1, err
+	}
+	return base + 1 + ledger.Height(older), err
 }
 
 // BlockEvents returns the block-level events at height.
