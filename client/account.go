@@ -48,22 +48,43 @@ func (c *Client) Debits(ctx context.Context, account, asset crypto.Address, sinc
 func (c *Client) DebitsTo(
 	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
-	if len(payees) > 0 && len(payees) <= wire.MaxDebitPayees {
+	if payees = listable(payees); payees != nil {
 		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees)
-		if !rejectsPayees(err, len(payees)) {
+		if !rejectsFilter(err, payees, nil) {
 			return debits, err
 		}
 	}
 	return c.Debits(ctx, account, asset, since, page)
 }
 
-// rejectsPayees reports whether err may mean that the list of payees exceeds a size limit of the node or its gateway.
+// DebitsLike is like DebitsTo, but also lets the node omit the transactions in which no such transfer passes the sieve.
+func (c *Client) DebitsLike(
+	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, sieve wire.Sieve, since ledger.UnixTime, page wire.Page,
+) (*wire.HistoryPage, error) {
+	payees = listable(payees)
+	debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees, wire.Bytes(sieve))
+	if !rejectsFilter(err, payees, sieve) {
+		return debits, err
+	}
+	return c.DebitsTo(ctx, account, asset, payees, since, page)
+}
+
+// listable returns nil unless ledger_listDebits accepts this number of payees.
+func listable(payees []crypto.Address) []crypto.Address {
+	if len(payees) == 0 || len(payees) > wire.MaxDebitPayees {
+		return nil
+	}
+	return payees
+}
+
+// rejectsFilter reports whether err may mean that a filter of debits exceeds a size limit of the node or its gateway.
 // A gateway can report that with any status or code.
-func rejectsPayees(err error, count int) bool {
-	const alwaysFit = 64 // payees, in the smallest rpc.max_body_bytes
+func rejectsFilter(err error, payees []crypto.Address, sieve wire.Sieve) bool {
+	const alwaysFits = 64 * crypto.AddressSize // bytes before encoding, in the smallest rpc.max_body_bytes
 	e, is := errors.AsType[*Error](err)
 	if is && (e.Name == NameUnreachable || e.Name == NameTimeout) {
-		return count > alwaysFit // an oversized WebSocket message closes the connection, or gets an error without an ID
+		// An oversized WebSocket message closes the connection, or gets an error without an ID.
+		return len(payees)*crypto.AddressSize+len(sieve) > alwaysFits
 	}
 	return is && (e.Code == codeInvalidParams || e.Name == "requestTooLarge" || IsMethodNotFound(err))
 }

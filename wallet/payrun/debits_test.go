@@ -5,15 +5,20 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payfile"
 )
 
 // mixedHistory makes random transfers of two assets to and from the payer, several in each block.
@@ -82,7 +87,7 @@ func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 // withoutDebits is a node whose gateway blocks ledger_listDebits.
 type withoutDebits struct{ *office }
 
-func (withoutDebits) DebitsTo(context.Context, crypto.Address, crypto.Address, []crypto.Address, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+func (withoutDebits) DebitsLike(context.Context, crypto.Address, crypto.Address, []crypto.Address, wire.Sieve, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
 	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
 }
 
@@ -108,34 +113,80 @@ func TestDuplicatesAreFoundInEveryAssetOrTheReviewFails(t *testing.T) {
 	}
 }
 
-func TestFilteringByPayeeDoesNotChangeTheDuplicates(t *testing.T) {
+// spellings has references that are equal to some of the others, in each way that the check allows.
+var spellings = []string{"", "-", "INV-1", "inv 01", "INV-①", "ＩＮＶ１", "INV-2", "INV²", "1-12", "11-2", "112", "112.00", "Rent", "RÉNT", "Rent ㎡", "rent m2", "Łódź-1", "£ódŸ-1"}
+
+func TestSieveKeepsEveryPaymentThatResemblesARow(t *testing.T) {
+	check := func(row, paid string) {
+		p := Plan{Rows: []payfile.Row{{To: supplier, Amount: ledger.NewAmount(1), Reference: row}}}
+		s, leg := newSearch(&Run{Plan: p}, p.AllRows(), ReviewOptions{}, nil, nil), ledger.Leg{To: supplier, Amount: ledger.NewAmount(2), Reference: paid}
+		if s.resembles(leg) && !s.sieve().Passes(leg) {
+			t.Errorf("the row %q would miss the payment %q", row, paid)
+		}
+	}
+	for _, row := range spellings {
+		for _, paid := range spellings {
+			check(row, paid)
+		}
+	}
+	for r := range unicode.MaxRune { // every character that has a digit in one of its forms
+		if text := "A" + string(r); strings.ContainsAny(norm.NFKD.String(text), "123456789") {
+			for _, form := range []string{compact(text), words(text)} {
+				check(text, form)
+				check(form, text)
+			}
+		}
+	}
+}
+
+func TestFilteringOnTheNodeDoesNotChangeTheDuplicates(t *testing.T) {
 	o, random := newOffice(t), rand.New(rand.NewPCG(1, 0))
 	randomPlan := func(rows int) Plan {
 		p := o.plan(numbered(rows)...)
 		for i := range p.Rows {
 			row := &p.Rows[i]
-			row.To[1], row.Amount = byte(random.IntN(8)), ledger.NewAmount(1+random.Uint64N(2))
-			row.Reference = []string{"", "INV-1", "inv 01", "INV-2"}[random.IntN(4)]
+			row.To[1], row.To[2], row.Amount = byte(random.IntN(4)), 1, ledger.NewAmount(1+random.Uint64N(12))
+			row.Reference = spellings[random.IntN(len(spellings))]
 		}
 		return p
 	}
-	for range 8 {
+	for range 12 {
 		p := randomPlan(1 + random.IntN(3))
 		must(o.Pay(t.Context(), p.Payer, p.Transfer(p.AllRows()), client.PayOptions{}, o.signer))
+		transfer(treasury, randomPlan(1).Rows[0].To, 1, "INV-1")
 	}
-	unfiltered, kinds := dialPartial(t, partialNode{noPayees: true}), map[bool]bool{}
-	for range 30 {
-		p := randomPlan(3)
+	unfiltered, kinds := dialPartial(t, partialNode{noPayees: true}), map[[2]bool]bool{}
+	for range 60 {
+		p := randomPlan(1 + random.IntN(4))
 		got, want := must(compareAll(t, o, p)), must(compareAll(t, unfiltered, p))
 		if !reflect.DeepEqual(got, want) {
 			t.Fatalf("got %+v, but the unfiltered debits give %+v", got, want)
 		}
 		for _, r := range got {
-			kinds[r.Duplicate] = true
+			kinds[[2]bool{r.Duplicate, r.Reused}] = true
 		}
 	}
-	if len(kinds) != 2 {
-		t.Error("the plans must have both duplicates and suspects")
+	if len(kinds) != 3 {
+		t.Errorf("the plans must have duplicates, reused references and suspects: %v", kinds)
+	}
+}
+
+func TestDuplicateCheckDoesNotDownloadOtherBillsOfThePayee(t *testing.T) {
+	o, meter := newOffice(t), devnettest.NewMeter(t, devnetNode.URLs()[0])
+	node := must(client.Dial(t.Context(), meter.URL))
+	defer node.Close()
+	draft := o.plan("INV-99")
+	draft.Rows[0].Amount = ledger.NewAmount(2)
+	cost := func() devnettest.Traffic {
+		meter.Take()
+		must(compareAll(t, node, draft))
+		return meter.Take()
+	}
+	before := cost()
+	o.pay(o.plan(numbered(30)...), Stop, map[Status]int{Paid: 30})
+	transfer(treasury, supplier, 1, "") // by the next block, the payouts have left the mempool
+	if after := cost(); after.Calls > before.Calls || after.Bytes > 2*before.Bytes {
+		t.Errorf("the traffic grew from %+v to %+v", before, after)
 	}
 }
 

@@ -46,6 +46,8 @@ type search struct {
 	withoutReference, identical func() map[ledger.Leg]bool
 	// references has the rows, and is also built on first use.
 	references func() referenceIndex
+	// sieve passes every leg that resembles a row, and is built on first use too.
+	sieve func() wire.Sieve
 
 	journals   []journalFile
 	runs       []*otherRun
@@ -81,6 +83,7 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 		}
 		return index
 	})
+	s.sieve = sync.OnceValue(func() wire.Sieve { return r.sieveOf(rows) })
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
 			s.own[*result.Hash] = true
@@ -138,6 +141,21 @@ func (s *search) readCommitted(ctx context.Context) error {
 func (s *search) resembles(leg ledger.Leg) bool {
 	p := payment{Leg: leg}
 	return s.withoutReference()[p.withReference("")] || s.references().find(p, anyAmount) != nil
+}
+
+// sieveOf returns a sieve that passes at least the legs that resemble the given rows. It has both forms in which
+// references are compared, because a symbol such as ㎡ has a digit in only one of them.
+func (p Plan) sieveOf(rows []int) wire.Sieve {
+	sieve := wire.NewSieve(2 * len(rows))
+	for _, index := range rows {
+		row := &p.Rows[index]
+		sieve.AddAmount(row.To, row.Amount)
+		if short := compact(row.Reference); short != "" {
+			sieve.AddReference(row.To, short)
+			sieve.AddReference(row.To, words(row.Reference))
+		}
+	}
+	return sieve
 }
 
 // add considers payments of one transaction. After an error, it still considers the others in their own assets.
@@ -343,15 +361,14 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 }
 
 // readDebits adds the payer's transfers of the rows' assets to their payees. For a deposit asset, the node includes those
-// in other banks' assets. The node must not filter by amount or reference too, because a payment resembles a row even if
-// one of those differs.
+// in other banks' assets.
 func (s *search) readDebits(ctx context.Context) error {
 	since := ledger.UnixTime(max(s.review.Since.Unix(), 0))
 	for _, total := range s.Totals(s.AllRows()) {
 		asset := total.Asset.Address
 		payees := s.payeesOf(asset)
 		read := func(page wire.Page) (*wire.HistoryPage, error) {
-			return s.node.DebitsTo(ctx, s.Payer, asset, payees, since, page)
+			return s.node.DebitsLike(ctx, s.Payer, asset, payees, s.sieve(), since, page)
 		}
 		if err := s.readPages(ctx, read); err != nil {
 			return err

@@ -212,14 +212,14 @@ func (o *office) Status(ctx context.Context) (*wire.Status, error) {
 	return status, err
 }
 
-func (o *office) DebitsTo(
-	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, since ledger.UnixTime, page wire.Page,
+func (o *office) DebitsLike(
+	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, sieve wire.Sieve, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
 	if o.prunedAt != 0 {
 		return nil, &client.Error{Code: wire.CodeNotFound, Name: "notKept"}
 	}
 	page.Limit = min(page.Limit, 3) // so that every search reads several pages
-	return o.Client.DebitsTo(ctx, account, asset, payees, since, page)
+	return o.Client.DebitsLike(ctx, account, asset, payees, sieve, since, page)
 }
 
 func (o *office) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error) {
