@@ -28,16 +28,19 @@ hold=$(tally hold create --to $thief --asset EUR --amount 300 --expires-in 30d -
 tally allowance grant --spender $thief --asset EUR --amount 1000 --any-payee --expires-in 30d --keys bob --yes
 tally account keys set --threshold 1 --key $thief=1 --accept survivingAllowances --keys bob --yes`
 
-// The test runs every recipe of docs/payments/incidents.md, and then another guide in the same shell. Between the page's
-// blocks, it adds the parties that a reader does not play.
+func incidentsGuide(t *testing.T) []example {
+	// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage.
+	return replaceIn(paymentGuide(t, "incidents.md"),
+		"proposal create", "proposal create --accept chainHalt", "proposal vote", "proposal vote --accept chainHalt")
+}
+
+// The test runs every recipe of docs/payments/incidents.md. Between the page's blocks, it adds the parties that a reader
+// does not play.
 func TestIncidentRecipesWork(t *testing.T) {
 	t.Parallel()
 	base := devnettest.FreePorts(t, 4)
 	url := fmt.Sprintf("http://127.0.0.1:%d", base)
-	examples := replaceIn(repeatKeyed(paymentGuide(t, "incidents.md")),
-		"limit=1000", "limit=1", // every list has several pages
-		// On a busy machine, a validator's votes can be late for several blocks, which looks like an outage.
-		"proposal create", "proposal create --accept chainHalt", "proposal vote", "proposal vote --accept chainHalt")
+	examples := replaceIn(repeatKeyed(incidentsGuide(t)), "limit=1000", "limit=1") // every list has several pages
 	after := func(text string, commands ...string) { insertAfter(t, examples, text, commands...) }
 
 	after("--key $carol=2", callback(t, func(string) error { return payFromWallet(t.Context(), url) }))
@@ -67,7 +70,7 @@ func TestIncidentRecipesWork(t *testing.T) {
 		"tally account admit $bank_d --keys bank-a --accept revivedKeys --yes", "tally account show $bank_d | grep '^can act  *no'")
 	after("revoke --all --from $bank_c", refused("account admit $buyer --owner $bank_c --keys thief"))
 
-	followGuides(t, base, examples, bulkGuide(t))
+	followGuides(t, base, examples)
 }
 
 // callback returns a shell command that runs f in this process, and fails if f does. The command ends with a URL,

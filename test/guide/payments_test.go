@@ -11,7 +11,7 @@ import (
 	"github.com/tallystick/tallystick/node/devnet/devnettest"
 )
 
-// TestIncidentRecipesWork follows the remaining guide, which is too slow for every run.
+// The test follows every guide that uses the shared setup. TestIncidentRecipesWork also plays the thieves of incidents.md.
 func TestPaymentGuidesWorkInSequence(t *testing.T) {
 	t.Parallel()
 	followGuides(t, devnettest.FreePorts(t, 4),
@@ -19,6 +19,7 @@ func TestPaymentGuidesWorkInSequence(t *testing.T) {
 		retriesGuide(t),
 		firstPayment(t),
 		signingGuide(t),
+		incidentsGuide(t),
 		walletsGuide(t),
 		paymentGuide(t, "assets.md"),
 		depositsGuide(t),
