@@ -350,7 +350,7 @@ func (c *camt) description(ctx context.Context, l *query.StatementLine) string {
 // paymentTexts returns the reference, the hold's reference and the memo, without repetitions. It omits the tag of an
 // idempotency key, because importers match these texts with invoices.
 func paymentTexts(l *query.StatementLine) (texts []string) {
-	for _, text := range []string{l.Reference, l.HoldReference, withoutTag(l.Memo)} {
+	for _, text := range []string{l.Reference, l.HoldReference, WithoutTag(l.Memo)} {
 		if !slices.Contains(texts, text) {
 			texts = append(texts, text)
 		}
@@ -358,7 +358,8 @@ func paymentTexts(l *query.StatementLine) (texts []string) {
 	return texts
 }
 
-func withoutTag(memo string) string {
+// WithoutTag returns a memo without the tag of an idempotency key.
+func WithoutTag(memo string) string {
 	for contenthash.HasTag(memo) {
 		memo = strings.TrimSuffix(memo[:strings.LastIndex(memo, contenthash.TagPrefix)], " ")
 	}

@@ -44,6 +44,8 @@ type BlockFilter struct {
 	From, To *ledger.UnixTime         // inclusive block times
 	Proposer *ledger.ConsensusAddress // not indexed, so pages can be short
 	NonEmpty bool                     // only blocks with transactions; pages can be short
+	// Pinned makes all pages reflect the block of the first page, so that later blocks are never listed.
+	Pinned bool `json:"-"`
 }
 
 // Block is a committed block.
@@ -129,6 +131,10 @@ func (r *Reader) WaitHeight(ctx context.Context, height ledger.Height) error {
 // Blocks lists blocks.
 func (r *Reader) Blocks(ctx context.Context, f BlockFilter, p Page) (*List[Block], error) {
 	return view(ctx, r, func(q *reading) *List[Block] {
+		p := q.matchCursor(p, f)
+		if f.Pinned {
+			p = q.pin(p)
+		}
 		times := q.during(f.From, f.To)
 		l := &list{
 			letter:  'b',
@@ -145,7 +151,7 @@ func (r *Reader) Blocks(ctx context.Context, f BlockFilter, p Page) (*List[Block
 		if f.NonEmpty {
 			l.only("transactions > 0")
 		}
-		return page(q, l, q.matchCursor(p, f), scanBlock)
+		return page(q, l, p, scanBlock)
 	})
 }
 

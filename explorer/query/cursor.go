@@ -55,6 +55,16 @@ func splitPinned(text string) (height ledger.Height, plain string, ok bool) {
 	return height, cursor(c.rest).String(), !c.bad && len(c.rest) > 0
 }
 
+// PinnedHeight returns the block to which a list's cursor is pinned, or nil if it is not pinned or is invalid.
+func PinnedHeight(text string) *ledger.Height {
+	c := parseCursor(filterLetter, text)
+	c.text() // the digest
+	if height, _, ok := splitPinned(cursor(c.rest).String()); ok && !c.bad {
+		return &height
+	}
+	return nil
+}
+
 // matchCursor checks that the page's cursor was issued for the same order and the same `filter`, which is everything
 // else that selects the list's rows. It returns p with the digest removed from its cursor, and makes q.next add it.
 //

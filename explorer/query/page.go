@@ -40,7 +40,7 @@ type Page struct {
 	Limit     int    // 1..MaxLimit; 0 is DefaultLimit
 	Cursor    string // the Next field of the previous page; empty for the first page
 	Ascending bool   // oldest first; ignored by lists that are not chronological
-	// Height is the block that the first page of a statement or of payments reflects. It defaults to the newest block.
+	// Height is the block that the first page of a pinned list reflects (see reading.pin). It defaults to the newest block.
 	Height *ledger.Height
 }
 

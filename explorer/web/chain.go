@@ -24,6 +24,7 @@ func (s *site) blocks(r *http.Request) (*view, error) {
 	f := query.BlockFilter{
 		Proposer: optional(p, "proposer", 42, api.ParseConsensus),
 		NonEmpty: p.choice("nonempty", "1") != "",
+		Pinned:   true,
 	}
 	f.From, f.To = p.period()
 	return list(r, p, view{name: "blocks", Title: "Blocks", Nav: "blocks", Live: r.URL.RawQuery == ""}, s.q.Blocks, f)

@@ -75,6 +75,14 @@ func TestCSVStatementEndsWithTheBalance(t *testing.T) {
 func TestStatementOfAFuturePeriodOffersNoCamt053(t *testing.T) {
 	pages := pagesAndAPI(indextest.Indexed(t, explorertest.SQLite(t), explorertest.NewBanks(t, 20).Chain))
 	for _, asset := range []string{"EUR", "EURA"} {
-		expect(t, pages, "/accounts/"+addressOf("alice")+"/statement?from=2100-01-01&asset="+asset, http.StatusOK, "has not begun", "!statement.xml")
+		expect(t, pages, "/accounts/"+addressOf("alice")+"/statement?from=2100-01-01&asset="+asset, http.StatusOK, "has not begun", "!has not ended", "!statement.xml")
 	}
+}
+
+func TestStatementPageOmitsTheIdempotencyTag(t *testing.T) {
+	banks := explorertest.NewBanks(t, 26)
+	legs, tag := []ledger.Leg{explorertest.Leg("alice", "carol", banks.A, 1, "")}, "idem:"+strings.Repeat("ab", 16)
+	banks.Apply(banks.Sign("alice", &ledger.Transfer{Legs: legs}, "March rent "+tag))
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), banks.Chain))
+	expect(t, pages, "/accounts/"+addressOf("alice")+"/statement?asset=EURA", http.StatusOK, "March rent", "!"+tag)
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -53,6 +54,7 @@ func (s *site) functions() template.FuncMap {
 	functions := template.FuncMap{
 		"root":     func() string { return s.root },
 		"file":     s.files.path,
+		"untagged": api.WithoutTag,
 		"visible":  visible,
 		"typed":    typed,
 		"count":    count,

@@ -61,7 +61,7 @@ func TestHoldPageListsItsPlacementCapturesAndRelease(t *testing.T) {
 			if _, rows, _ := strings.Cut(page, "<h2>History"); !history.MatchString(rows) {
 				t.Errorf("the history is %q", rows)
 			}
-			expect(t, viewer, "/holds", http.StatusOK, "(133.33 captured)")
+			expect(t, viewer, "/holds", http.StatusOK, "(133.33 captured)", `"Expires"><span class="muted">–`)
 			expect(t, viewer, placement, http.StatusOK, "<title>Hold placed", "!Payment ID")
 			expect(t, viewer, release, http.StatusOK, "<title>Hold released", "!Payment ID")
 		}

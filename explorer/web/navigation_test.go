@@ -36,27 +36,43 @@ func TestPreviousLinksReturnThePagesThatTheReaderLeft(t *testing.T) {
 		indextest.Update(t, db, banks.Chain)
 		return tx
 	}
-	batch, pages := pay(310), newPages(query.New(db, nil))
-	for _, first := range []string{"/payments?asset=EURA", "/accounts/" + addressOf("alice") + "?asset=EURA", "/transactions/" + batch.Hash.String()} {
-		visited := []string{first}
-		for i := range 3 {
-			visited = append(visited, linkOn(t, pages, visited[i], "Next page"))
-		}
+	for range 2 * rows {
 		pay(1)
-		path := visited[3]
-		for _, left := range []string{visited[3], visited[2]} {
+	}
+	batch, pages, alice := pay(2*sheetRows), newPages(query.New(db, nil)), "/accounts/"+addressOf("alice")
+	for _, first := range []string{
+		"/blocks", "/transactions", "/payments?asset=EURA", "/assets/EURA", alice + "?asset=EURA", alice + "/statement?asset=EURA",
+		"/transactions/" + batch.Hash.String(),
+	} {
+		second := linkOn(t, pages, first, "Next page")
+		path := linkOn(t, pages, second, "Next page")
+		pay(1) // on the newest first page, this pushes off a row that the second page lacks too
+		for _, left := range []string{path, second} {
 			path = linkOn(t, pages, path, "← Previous")
 			expect(t, pages, path, http.StatusOK, "!The list has changed")
 			if got := linkOn(t, pages, path, "Next page"); got != left {
 				t.Errorf("%s is followed by %s, want %s", path, got, left)
 			}
 		}
-		// The new payment has pushed a row off the first page, so that page no longer precedes the second.
 		expect(t, pages, path, http.StatusOK, "!← Previous")
 		if got := linkOn(t, pages, path, "Start again"); got != first {
 			t.Errorf("the list starts again at %s, want %s", got, first)
 		}
 	}
+}
+
+func TestPreviousLinkEndsWithItsTrail(t *testing.T) {
+	banks := explorertest.NewBanks(t, 24)
+	legs := slices.Repeat([]ledger.Leg{explorertest.Leg("alice", "carol", banks.A, 1, "")}, (maxTrail+3)*rows)
+	banks.Apply(banks.Sign("alice", &ledger.Transfer{Legs: legs}, ""))
+	pages, path := newPages(indextest.Indexed(t, explorertest.SQLite(t), banks.Chain)), "/payments"
+	for range maxTrail + 1 {
+		path = linkOn(t, pages, path, "Next page")
+	}
+	for range maxTrail {
+		path = linkOn(t, pages, path, "← Previous")
+	}
+	expect(t, pages, path, http.StatusOK, "!← Previous", "Start again")
 }
 
 // Accounts are sorted by address, so a new account can push a row off any page.
@@ -75,7 +91,10 @@ func TestPreviousPageReportsThatItNoLongerAdjoinsThePageLeft(t *testing.T) {
 	third := linkOn(t, pages, linkOn(t, pages, "/accounts", "Next page"), "Next page")
 	second := linkOn(t, pages, third, "← Previous")
 	expect(t, pages, second, http.StatusOK, "!The list has changed")
+	first := linkOn(t, pages, second, "← Previous")
+	expect(t, pages, first, http.StatusOK, "!The list has changed")
 	open("late")
+	expect(t, pages, first, http.StatusOK, "The list has changed")
 	expect(t, pages, second, http.StatusOK, "The list has changed")
 	expect(t, pages, linkOn(t, pages, second, "Next page"), http.StatusOK, "!The list has changed")
 }
@@ -96,6 +115,16 @@ func TestSearchAcceptsACurrencySignAndReportsAWrongChecksum(t *testing.T) {
 			expect(t, viewer, withQuery("/search", "q", text), http.StatusBadRequest, "wrong checksum", "!"+alice)
 		}
 		expect(t, viewer, "/search?q="+strings.ToLower(alice), http.StatusFound)
+	}
+}
+
+func TestStatementFromGenesisHasOneOpeningBalance(t *testing.T) {
+	pages := newPages(indextest.Indexed(t, explorertest.SQLite(t), explorertest.NewBanks(t, 25).Chain))
+	for _, path := range []string{"?asset=EUR", "/statement?asset=EUR"} {
+		page := expect(t, pages, "/accounts/"+addressOf("alice")+path, http.StatusOK, "initial funding")
+		if n := strings.Count(strings.ToLower(page), "opening balance"); n != 1 {
+			t.Errorf("%s has %d opening balances", path, n)
+		}
 	}
 }
 

@@ -8,10 +8,11 @@ import (
 )
 
 // Cursors lead only forwards, so the link to a page also has a trail: the cursors of the pages before it, separated by dots.
-// The first page is not in the trail. It has no cursor and shows the newest rows, so no link can return it as the reader left it.
+// The first page has no cursor. If the second page's cursor is pinned to a block, Previous shows the first page at that block.
 const (
 	trailParameter  = "trail"
 	beforeParameter = "before" // in a Previous link, the cursor of the page that the reader is leaving
+	firstInTrail    = "first"  // stands for the first page, and is not a valid cursor
 	maxTrail        = 20       // limits the length of links, and so how far the Previous link leads back
 )
 
@@ -24,9 +25,11 @@ type pager struct {
 
 func pagerOf(r *http.Request, next *string, at query.AsOf) pager {
 	p, values := pager{AsOf: at}, r.URL.Query()
-	var trail []string
-	if cursor := values.Get("cursor"); cursor != "" {
+	cursor, trail := values.Get("cursor"), []string{firstInTrail}
+	if cursor != "" || values.Has(beforeParameter) {
 		p.First = pageLink(r, "", nil, "")
+	}
+	if cursor != "" {
 		trail = strings.FieldsFunc(values.Get(trailParameter), func(r rune) bool { return r == '.' })
 		if last := len(trail) - 1; last >= 0 {
 			p.Previous = pageLink(r, trail[last], trail[:last], cursor)
@@ -42,6 +45,9 @@ func pagerOf(r *http.Request, next *string, at query.AsOf) pager {
 
 // pageLink returns the link to another page of the requested list.
 func pageLink(r *http.Request, cursor string, trail []string, before string) string {
+	if cursor == firstInTrail {
+		cursor = ""
+	}
 	values := r.URL.Query()
 	for name, value := range map[string]string{
 		"cursor": cursor, trailParameter: strings.Join(trail[max(0, len(trail)-maxTrail):], "."), beforeParameter: before,

@@ -149,7 +149,11 @@ func (p *parameters) address(name string) *crypto.Address {
 
 // page returns the requested page of a list.
 func (p *parameters) page() query.Page {
-	return query.Page{Limit: fitted(p.ctx, rows), Cursor: p.text("cursor", 1024)}
+	page := query.Page{Limit: fitted(p.ctx, rows), Cursor: p.text("cursor", 1024)}
+	if page.Cursor == "" {
+		page.Height = query.PinnedHeight(p.values.Get(beforeParameter))
+	}
+	return page
 }
 
 func parseNumber[T ~uint64](text string) (T, error) {

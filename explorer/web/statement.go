@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"iter"
@@ -122,7 +123,7 @@ func (s *site) statement(r *http.Request) (*view, error) {
 	name := p.text("asset", 42)
 	page := p.page()
 	page.Limit, page.Ascending = fitted(r.Context(), sheetRows), true
-	page.Height = optional(p, "height", 20, parseNumber[ledger.Height])
+	page.Height = cmp.Or(optional(p, "height", 20, parseNumber[ledger.Height]), page.Height)
 	if p.choice("complete", "1") != "" {
 		page.Limit, page.Cursor = query.MaxLimit, ""
 	}

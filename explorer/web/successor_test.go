@@ -37,10 +37,10 @@ func TestPagesIdentifyThePreviousNetworkAndItsImportedState(t *testing.T) {
 		"/payments":                             notListed,
 		"/transactions?reference=PAID":          notListed,
 		alice + "/statement?asset=COIN":         notListed,
-		alice:                                   {"opening balance"},
+		alice:                                   {"initial funding"},
 		alice + "?at=2020-01-01":                {"before this network started"},
-		"/assets/COIN":                          {"opening balance", "opening hold"},
-		"/payments/" + opening.Items[0].ID:      {"Opening balance"},
+		"/assets/COIN":                          {"initial funding", "opening hold"},
+		"/payments/" + opening.Items[0].ID:      {"Initial funding"},
 		"/holds/" + chain.Holds()[0].String():   {"carried over"},
 	} {
 		var handler http.Handler = pages

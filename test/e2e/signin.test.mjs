@@ -124,6 +124,17 @@ test("a new payment appears without a reload", async () => {
   await shows(alice.page, "121.25 USD");
 });
 
+test("a customer's page that is out of date fits a phone", async () => {
+  const page = await newPage({ viewport: { width: 390, height: 844 } });
+  await page.route(/\/(api\/v1\/|overview)/, (route) => route.abort());
+  await page.goto(site);
+  await signIn(page, alice.key);
+  await page.getByText("This page is out of date").waitFor();
+  await page.getByText("Reconnecting").waitFor({ state: "attached" });
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 390);
+  await page.context().close();
+});
+
 test("a missing account's page reloads after a first payment that arrived while the tab was hidden", async () => {
   const page = await newPage(), address = "0x0000000000000000000000000000000000003333";
   await page.clock.setFixedTime(Date.now()); // disables the idle refresh, so only the stream can cause an update
