@@ -280,7 +280,13 @@ test("an altered page, an altered file and another account's key yield no signat
   }
   await audit(user, "rejected");
   const outsider = await team.newUser(team.approverKey, supplier);
-  await sign(outsider, url);
+  await outsider.open(url);
+  await outsider.page.getByRole("button", { name: signButton }).click();
+  await shows(outsider, "cannot sign this draft");
+  assert.deepEqual(await outsider.page.evaluate(() => window.walletRequests.map((r) => r.method)), ["eth_requestAccounts"]);
+  await audit(outsider, "outsider");
+  await outsider.page.locator("#sign").evaluate((form, key) => (form.dataset.keys = key), supplier.address);
+  await outsider.press(signButton);
   await shows(outsider, "the signature was not accepted");
   assert.deepEqual(stored(url).signatures, []);
 

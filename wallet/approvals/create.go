@@ -97,7 +97,7 @@ func (s *Service) addWith(ctx context.Context, d draft, earlier func(draft) bool
 	switch {
 	case d.Cancels != nil: // it shares a nonce by design
 	case holder.File != nil && (earlier != nil || d.Upload != nil):
-		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; %ssubmit the form again", body.Nonce, holder.ID, unlessSame)
+		return d, reject(http.StatusConflict, "the draft was not created, because draft %s has just taken its place; %ssubmit the form again", shortID(holder.ID), unlessSame)
 	case holder.File != nil && holder.active():
 		return d, reject(http.StatusConflict, "nonce %d is taken by the draft %s; "+
 			"to replace that draft, withdraw it and submit this file again; %s", body.Nonce, holder.ID, otherNonce)

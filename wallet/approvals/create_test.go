@@ -110,10 +110,10 @@ func TestInvalidFormsCreateNothing(t *testing.T) {
 		{"amount", "", "write digits"},
 		{"amount", "0", "greater than 0"},
 		{"amount", "-1", "neither a digit"},
-		{"amount", "1,000", "neither a digit"},
+		{"amount", "1,000", "is ambiguous"},
 		{"amount", "1.001", "allows only 2"},
 		{"amount", "100.01", "role=\"alert\""}, // more than the balance
-		{"reference", strings.Repeat("é", 18), "36 bytes"},
+		{"reference", strings.Repeat("é", 18), "the limit is 35 characters"},
 		{"reference", "a\x00b", "role=\"alert\""},
 		{"reference", strings.Repeat("a", maxFormBytes), "too large"},
 		{"payee", chain.Accounts[1].Address.String(), "from the address book"},

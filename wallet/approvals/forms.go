@@ -12,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -140,7 +139,7 @@ func (p *page) postPayment(_ *http.Request, d draft) (draft, error) {
 	if noPayer != nil || noPayee != nil || asset == nil || p.Account(to) == "" {
 		return d, reject(http.StatusBadRequest, "choose a payer, an asset that exists, and a payee from the address book")
 	}
-	amount, err := client.ParseDecimal(p.field("amount"), asset.Decimals)
+	amount, err := parseAmount(p.field("amount"), asset.Decimals)
 	leg := ledger.Leg{From: from, To: to, Asset: asset.Asset, Amount: amount, Reference: p.field("reference")}
 	lifetime, notOffered := p.lifetime()
 	switch {
@@ -151,7 +150,8 @@ func (p *page) postPayment(_ *http.Request, d draft) (draft, error) {
 	case amount.IsZero():
 		return d, reject(http.StatusBadRequest, "the amount must be greater than 0")
 	case len(leg.Reference) > ledger.MaxReferenceBytes:
-		return d, reject(http.StatusBadRequest, "the reference has %d bytes, and the limit is %d", len(leg.Reference), ledger.MaxReferenceBytes)
+		return d, reject(http.StatusBadRequest,
+			"the reference is too long: the limit is %d characters, and accented or non-Latin characters count as two or more", ledger.MaxReferenceBytes)
 	}
 	return p.buildForm(from, &ledger.Transfer{Legs: []ledger.Leg{leg}}, lifetime)
 }

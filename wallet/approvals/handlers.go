@@ -111,8 +111,8 @@ func (s *Service) sign(r *http.Request, d draft) (draft, error) {
 	notHex := raw.UnmarshalText([]byte(r.PostForm.Get("signature")))
 	signature, invalid := crypto.ParseSignature(raw)
 	signer, err := crypto.Recover(d.File.Network.TypedDataDigest(&d.File.Body), signature)
-	if err = cmp.Or(notHex, invalid, err); err != nil {
-		return d, reject(http.StatusBadRequest, "the signature is malformed: %v", err)
+	if cmp.Or(notHex, invalid, err) != nil {
+		return d, reject(http.StatusBadRequest, "your signature was not added, because the wallet's response is malformed; try again, or use another wallet")
 	}
 	if !d.Withdrawn && d.File.SignedBy(signer) {
 		d.notice = url.Values{"signed": {signer.String()}}

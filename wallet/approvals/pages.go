@@ -63,6 +63,7 @@ type page struct {
 	Name, Title, User string
 	Clerk             bool   // the user may create and withdraw drafts
 	Problem           string // why the page is incomplete, or the request was not completed
+	Cause             string // the technical details of Problem, for the service's operator; can be empty
 	LostForm          string // the key in lostForms of a form that was posted after the sign-in had lapsed
 	Book              *addressbook.Book
 	Assets            []wire.Asset           // the choices of the payment form; nil if the clerk must type the asset
@@ -112,7 +113,7 @@ func (s *Service) newPage(r *http.Request, name, title string) *page {
 func (p *page) render(w http.ResponseWriter, problem error) error {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	if problem != nil {
-		p.Problem = asRejection(problem).message
+		p.Problem, p.Cause = problemOf(problem)
 		w.WriteHeader(asRejection(problem).status)
 	}
 	if err := templates.ExecuteTemplate(w, p.Name+".html", p); err != nil && p.Request.Context().Err() == nil {
@@ -236,7 +237,7 @@ func (p *page) brief(d draft, limit int) *summary {
 	case d.Cancels != nil:
 		s.Sentences = []describe.Sentence{{sender, {Text: " cancels draft " + shortID(*d.Cancels) + ", and pays nothing"}}}
 	case isCancellation(body):
-		s.Sentences = []describe.Sentence{{sender, {Text: fmt.Sprintf(" cancels its other transactions with nonce %d, and pays nothing", body.Nonce)}}}
+		s.Sentences = []describe.Sentence{{sender, {Text: fmt.Sprintf(" cancels any other transaction with its sequence number, %d, and pays nothing", body.Nonce)}}}
 	case kind == ledger.KindSetKeys:
 		s.Sentences = []describe.Sentence{{sender, {Text: " changes its keys"}}}
 	default:

@@ -26,7 +26,7 @@ var (
 	currencySign = regexp.MustCompile(`^\p{Sc}$`)
 
 	errAmountsUnsearched = reject(http.StatusBadGateway,
-		"some amounts could not be searched, because the service could not read their asset from its node")
+		"some amounts could not be searched, because the service could not read their asset from the network")
 )
 
 // search finds the drafts that match every word of a text. A word matches either the draft, by its ID, author, file name

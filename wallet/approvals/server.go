@@ -180,7 +180,7 @@ func (s *Service) endpoint(scope apikey.Scopes, h handler) http.HandlerFunc {
 			}
 		default:
 			if r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes); r.ParseForm() != nil {
-				err = reject(http.StatusBadRequest, "the request is malformed or too large")
+				err = reject(http.StatusBadRequest, "the form was too large or incomplete; go back, and try again")
 			}
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), nodeTimeout) // only now, because an upload can be slow
@@ -240,6 +240,6 @@ func asRejection(err error) rejection {
 	case e.Code == wire.CodeRejected || e.Code == wire.CodeNotFound:
 		return rejection{http.StatusUnprocessableEntity, e.Message}
 	default:
-		return rejection{http.StatusBadGateway, "the service's request to its node failed: " + e.Message}
+		return rejection{http.StatusBadGateway, nodeFailed + e.Message}
 	}
 }

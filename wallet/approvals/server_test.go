@@ -90,18 +90,21 @@ func TestApprovalsServiceEnforcesAPIKeysAndScopes(t *testing.T) {
 	f.expect(f.request("GET", draft+"/file", ""), http.StatusUnauthorized, "Sign in")
 	f.expect(f.submit(f.draftFile(9, "1")), http.StatusUnauthorized, "requires an API key")
 	f.apiKey = secrets["customer"]
-	f.expect(f.request("GET", draft, ""), http.StatusForbidden, "not bound")
+	f.expect(f.request("GET", draft, ""), http.StatusForbidden, "this API key cannot use the approvals service")
 	f.apiKey = secrets["issuer"]
 	f.expect(f.submit(f.draftFile(9, "1")), http.StatusForbidden, "does not allow the operation transfer")
 	for _, button := range []string{"/withdraw", "/decline", "/send"} {
-		f.expect(f.request("POST", draft+button, "reason=no"), http.StatusForbidden, "does not allow the operation transfer")
+		f.expect(f.request("POST", draft+button, "reason=no"), http.StatusForbidden, "does not allow this kind of transaction")
 	}
 	f.apiKey = secrets["approver"]
 	f.expect(f.submit(f.draftFile(9, "1")), http.StatusForbidden, "the submit scope")
 	f.expect(f.submit(signed(f.file(draft), f.keys[0])), http.StatusOK, "bodyHash")
 	f.expect(f.request("GET", draft, ""), http.StatusOK, "1 of 2 required signatures")
 	f.sign(draft, f.keys[0])
-	for _, target := range []string{draft + "/withdraw", draft + "/cancel", "/new", DraftsPath, NoncesPath + f.account.String()} {
+	for _, target := range []string{draft + "/withdraw", draft + "/cancel", "/new"} {
+		f.expect(f.request("POST", target, ""), http.StatusForbidden, "a clerk's API key")
+	}
+	for _, target := range []string{DraftsPath, NoncesPath + f.account.String()} {
 		f.expect(f.request("POST", target, ""), http.StatusForbidden, "the submit scope")
 	}
 	f.apiKey = secrets["clerk"]

@@ -120,8 +120,8 @@ func TestDraftCanBeWithdrawnButNotSignedWhileTheNodeIsUnreachable(t *testing.T) 
 			t.Errorf("%s offers to sign", page)
 		}
 	}
-	f.expect(f.trySign(draft, f.keys[0]), http.StatusBadGateway, "request to its node failed")
-	f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusBadGateway, "request to its node failed")
+	f.expect(f.trySign(draft, f.keys[0]), http.StatusBadGateway, "could not get an answer from the network")
+	f.expect(f.submitForm(f.openForm(), f.form("1")), http.StatusBadGateway, "could not get an answer from the network")
 	f.expect(f.request("POST", draft+"/withdraw", ""), http.StatusSeeOther, "")
 }
 

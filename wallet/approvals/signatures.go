@@ -26,7 +26,7 @@ func (p *page) signatureUses(s *summary) (uses []signatureUse) {
 	case s.Outcome == wire.OutcomePaid && s.Transaction != nil:
 		tx, err := p.Node.Transaction(p.Request.Context(), *s.Transaction)
 		if err != nil || tx == nil || len(tx.Signatures) == 0 {
-			text = "Signed; the node does not show whether it counted"
+			text = "Signed; unknown whether it counted"
 			break
 		}
 		for _, signature := range tx.Signatures {

@@ -42,7 +42,7 @@ type spender struct {
 // readSpender reads the transaction of a receipt, and compares it with the draft whose nonce it has spent.
 func (s *Service) readSpender(ctx context.Context, d draft, receipt *wire.Receipt) (*spender, error) {
 	if receipt == nil {
-		return nil, errors.New("the node has no receipt for the nonce")
+		return nil, errors.New("the network does not show which transaction that was")
 	}
 	sp := &spender{Hash: receipt.Hash}
 	other, unknown := s.store.get(receipt.BodyHash)
@@ -50,7 +50,7 @@ func (s *Service) readSpender(ctx context.Context, d draft, receipt *wire.Receip
 		sp.Draft = &other.ID
 	}
 	if ledger.Code(receipt.Code) != ledger.Applied {
-		sp.Refusal = ledger.Code(receipt.Code).String()
+		sp.Refusal = ledger.Code(receipt.Code).Info().Meaning
 		return sp, nil
 	}
 	tx, err := s.Node.Transaction(ctx, receipt.Hash)
@@ -58,7 +58,7 @@ func (s *Service) readSpender(ctx context.Context, d draft, receipt *wire.Receip
 		return nil, err
 	}
 	if tx == nil || tx.Partial {
-		return nil, reject(http.StatusConflict, "the node does not show all of transaction %s", receipt.Hash)
+		return nil, reject(http.StatusConflict, "the network does not show all of transaction %s", receipt.Hash)
 	}
 	sp.body, sp.Cancelled = &tx.Tx, isCancellation(&tx.Tx)
 	if sp.replaced, err = s.compareBodies(ctx, &d.File.Body, sp.body); err != nil {
@@ -107,7 +107,7 @@ func (p *page) explainFailure(d draft) (draft, *spender, error) {
 	case err != nil:
 		return d, nil, err
 	case o.Outcome != wire.OutcomeFailed:
-		return d, nil, reject(http.StatusConflict, "the node lacks the blocks that show it")
+		return d, nil, reject(http.StatusConflict, "the service cannot read that part of the network's history")
 	case o.Reason != wire.ReasonNonceSpent:
 		return d, nil, nil
 	}

@@ -25,7 +25,7 @@ const (
 	maxMessages, maxMessageLength = 50, 1000
 )
 
-const useTallyPay = "split the file, or pay it on the command line with `tally pay`"
+const useTallyPay = "split the file, or ask the service's operator to pay it with `tally pay`"
 
 var errUploadTooLarge = reject(http.StatusRequestEntityTooLarge, "the file is larger than %d MiB: %s", maxUploadBytes>>20, useTallyPay)
 
@@ -151,11 +151,18 @@ func (p *page) uploadOptions() (o payfile.Options, totals payrun.ExpectedTotals,
 	} else if o.DefaultAsset != "" && p.loadError == nil {
 		return o, nil, reject(http.StatusBadRequest, "the network has no asset %.64q", o.DefaultAsset)
 	}
+	addTotal := func(line string) error {
+		total, err := ungroupedTotal(line)
+		if err != nil {
+			return err
+		}
+		return totals.Set(total)
+	}
 	for _, field := range []struct {
 		name, label string
 		set         func(string) error
 	}{
-		{"totals", "Expected total", totals.Set}, {"encoding", "Encoding", o.Encoding.Set},
+		{"totals", "Expected total", addTotal}, {"encoding", "Encoding", o.Encoding.Set},
 		{"columns", "Columns", o.Columns.Set}, {"require", "Required values", o.Require.Set},
 	} {
 		for line := range strings.Lines(p.field(field.name)) {

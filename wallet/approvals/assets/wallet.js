@@ -6,10 +6,18 @@ const note = document.getElementById("walletnote");
 const form = document.getElementById("sign");
 const pending = document.getElementById("pending");
 
+function refuse(cause) {
+  note.className = "verdict verdict-refused";
+  note.textContent = form ? `Nothing was signed. ${cause}` : cause;
+}
+
 async function useWallet(provider) {
   const [account] = await provider.request({ method: "eth_requestAccounts" });
   document.cookie = `signer=${encodeURIComponent(account)}; Path=/; SameSite=Strict`; // only orders the list of drafts
   if (!form) return location.assign("/");
+  if (!form.dataset.keys.toLowerCase().split(" ").includes(account.toLowerCase())) {
+    return refuse(`Your wallet’s account ${account} cannot sign this draft. Select one of the keys above in your wallet, and try again. If the keys have just changed, reload this page.`);
+  }
   // Wallets sign typed data only for their selected chain.
   const chainId = `0x${JSON.parse(form.dataset.typed).domain.chainId.toString(16)}`;
   await selectChain(provider, chainId, form.dataset.network, form.dataset.explorer);
@@ -27,10 +35,10 @@ function addButton({ detail: { info, provider } }) {
   note.textContent = "";
   button.addEventListener("click", () => {
     if (form && !form.reportValidity()) return; // the wallet signs nothing until every finding is accepted
+    note.className = "muted";
     note.textContent = "Continue in your wallet.";
     useWallet(provider).catch((error) => {
-      const cause = isUnknownChain(error) ? "Add this network to your wallet, and try again." : `The wallet reported: ${error.message}`;
-      note.textContent = form ? `Nothing was signed. ${cause}` : cause;
+      refuse(isUnknownChain(error) ? "Add this network to your wallet, and try again." : `The wallet reported: ${error.message}`);
     });
   });
 }
