@@ -1,9 +1,15 @@
 package approvals
 
 import (
+	"fmt"
 	"net/http"
+	"os"
 	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -40,7 +46,8 @@ func TestRepeatConsentCoversOnlyTheDraftThatItNames(t *testing.T) {
 			file := f.csv("1.00,A-1,", "2.00,A-2,")
 			first := f.uploaded(file, "")
 			payTwice(f, first)
-			refused := f.expect(f.repeat(first, file, "repeats="+path.Base(first)), http.StatusConflict, "1 more transaction or draft")
+			refused := f.expect(f.repeat(first, file, "repeats="+path.Base(first)), http.StatusConflict, named(first))
+			f.expectMatches(refused, 2)
 			f.pay(f.expect(f.repeat(first, file, formOf(refused.raw)), http.StatusSeeOther, "").url)
 		})
 	}
@@ -53,28 +60,29 @@ func TestAcceptanceEndsWhenAnotherPaymentMatches(t *testing.T) {
 	f.pay(first)
 	ticked := formOf(f.upload(file, "").raw)
 	f.payCopy(first, "a 1")
-	refused := f.expect(f.upload(file, ticked), http.StatusConflict, "1 more transaction or draft")
+	refused := f.upload(file, ticked)
+	f.expectMatches(refused, 2)
 	second := f.uploaded(file, formOf(refused.raw))
 	f.sign(second, f.keys[0])
 	f.payCopy(first, "a/1")
-	f.expect(f.trySign(second, f.keys[1]), http.StatusConflict, "2 more transactions or drafts")
+	f.payCopy(first, "a.1")
+	f.expect(f.trySign(second, f.keys[1]), http.StatusConflict, "1 more transaction or draft")
 }
 
-// Only the journals link these exports. No row has an exact duplicate.
-func TestEarlierUploadConsentEndsWhenAnotherExportMatches(t *testing.T) {
+// Only their texts link these exports. No row has an exact duplicate.
+func TestAcceptanceOfAConflictEndsWhenAnotherExportMatches(t *testing.T) {
 	f := newFixture(t)
-	export := func(reference string) string { return f.pain001(reference, "Invoice 77") }
-	f.pay(f.uploaded(export("E-1"), ""))
-	ticked := formOf(f.upload(export("E-2"), "").raw)
-	colleague := f.uploaded(export("E-3"), formOf(f.upload(export("E-3"), "").raw))
-	r := f.upload(export("E-2"), ticked)
+	f.pay(f.uploaded(f.export("E-1"), ""))
+	ticked := formOf(f.upload(f.export("E-2"), "").raw)
+	colleague := f.uploaded(f.export("E-3"), formOf(f.upload(f.export("E-3"), "").raw))
+	r := f.upload(f.export("E-2"), ticked)
 	if r.status == http.StatusSeeOther {
 		f.pay(r.url)
 		f.pay(colleague)
 		t.Fatal("the invoice was paid three times, and no page asked about two other payments")
 	}
-	f.expect(r, http.StatusConflict, "1 more payment")
-	f.pay(f.uploaded(export("E-2"), formOf(r.raw)))
+	f.expectMatches(r, 2)
+	f.pay(f.uploaded(f.export("E-2"), formOf(r.raw)))
 }
 
 // The clerk must choose the file again after a finding, and can choose another one.
@@ -88,4 +96,108 @@ func TestAcceptanceCoversOnlyTheRowThatThePageShowed(t *testing.T) {
 		t.Fatal("the consent for A-1 paid A-2 twice")
 	}
 	f.pay(f.uploaded(f.csv("9.00,A-2,"), formOf(r.raw)))
+}
+
+// export returns a file with invoice 77. Exports with different references have only their message ID and text in common.
+func (f *fixture) export(reference string) string { return f.pain001(reference, "Invoice 77") }
+
+// expectMatches checks how many payments a refused upload names for its first row.
+func (f *fixture) expectMatches(r reply, want int) {
+	f.Helper()
+	if got := strings.Count(f.expect(r, http.StatusConflict, "").text, "line "+firstLine.FindStringSubmatch(r.text)[1]+": "); got != want {
+		f.Fatalf("the finding names %d payments, want %d:\n%s", got, want, r.text)
+	}
+}
+
+var firstLine = regexp.MustCompile(`line (\d+): `)
+
+// uploadedAnyway uploads a file that a finding stops, and accepts the finding.
+func (f *fixture) uploadedAnyway(file string) string {
+	f.Helper()
+	return f.uploaded(file, formOf(f.expect(f.upload(file, ""), http.StatusConflict, "").raw))
+}
+
+// deleteDraft removes a draft as the store does, which leaves its journal.
+func (f *fixture) deleteDraft(draft string) {
+	check(f.T, f.stop())
+	check(f.T, os.Remove(f.path(draft, fileSuffix)))
+	check(f.T, f.start())
+}
+
+// named returns the text with which a finding names a draft.
+func named(draft string) string { return "(draft " + path.Base(draft)[2:10] + ")" }
+
+func TestMatchByReferenceDoesNotHideAnExportWithAnotherReference(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		t.Run(fmt.Sprint("deleted=", deleted), func(t *testing.T) {
+			f := newFixture(t)
+			first := f.uploaded(f.export("E-1"), "")
+			f.pay(first)
+			colleague := f.uploadedAnyway(f.export("E-2"))
+			if f.pay(colleague); deleted {
+				f.deleteDraft(colleague)
+			}
+			refused := f.expect(f.repeat(first, f.export("E-1"), "repeats="+path.Base(first)), http.StatusConflict, `the reference "E-2"`)
+			f.pay(f.expect(f.repeat(first, f.export("E-1"), formOf(refused.raw)), http.StatusSeeOther, "").url)
+		})
+	}
+}
+
+func TestWithdrawnDraftAndItsReplacementAreOneMatch(t *testing.T) {
+	f := newFixture(t)
+	f.pay(f.uploaded(f.export("E-1"), ""))
+	withdrawn := f.uploadedAnyway(f.export("E-2"))
+	f.request("POST", withdrawn+"/withdraw", "")
+	replaces := "days=4&replaces=" + path.Base(withdrawn)
+	replacement := f.uploaded(f.export("E-2"), replaces+"&"+formOf(f.upload(f.export("E-2"), replaces).raw))
+	refused := f.expect(f.upload(f.export("E-3"), ""), http.StatusConflict, "")
+	f.lacks(refused, "also matches", named(withdrawn))
+	f.expect(refused, http.StatusConflict, named(replacement))
+}
+
+func TestRepeatConsentDoesNotCoverAPaymentFromBeforeThePeriod(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,")
+	first, correction := f.uploaded(file, ""), f.invoice("110", "A-1")
+	f.pay(first)
+	f.addPaid(correction, 20*day)
+	f.expect(f.repeat(first, file, "repeats="+path.Base(first)), http.StatusConflict, named(pathOf(correction)))
+}
+
+func TestExportThatIsPaidAfterAnUploadStopsItsSignature(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		t.Run(fmt.Sprint("deleted=", deleted), func(t *testing.T) {
+			f := newFixture(t)
+			first := f.uploaded(f.export("E-1"), "")
+			colleague := f.uploadedAnyway(f.export("E-2"))
+			if f.pay(colleague); deleted {
+				f.deleteDraft(colleague)
+			}
+			f.expect(f.trySign(first, f.keys[0]), http.StatusConflict, `the reference "E-2"`)
+			ticked := formOf(f.request("GET", first, "").text)
+			f.expect(f.request("POST", first+"/sign", withSignature(ticked, f.file(first), f.keys[0])), http.StatusSeeOther, "")
+			f.pay(first)
+		})
+	}
+}
+
+func TestAcceptanceLastsWhenItsDraftIsPaidOrDeleted(t *testing.T) {
+	f := newManualFixture(t)
+	first := f.uploaded(f.export("E-1"), "")
+	second := f.uploadedAnyway(f.export("E-2"))
+	f.payOutside(f.file(first)) // the service has not learned the outcome
+	f.sign(second, f.keys[0])
+	f.waitFor(first, inState("paid"))
+	f.deleteDraft(first)
+	check(t, os.Chtimes(must(filepath.Glob(f.template.Dir + "/journals/*/draft-" + path.Base(first) + "*"))[0], time.Time{}, time.Now().Add(-day)))
+	f.expect(f.request("GET", second, ""), http.StatusOK, "Accepted on")
+	f.sign(second, f.keys[1])
+}
+
+func TestPaymentOfAnOpenDraftIsNotASecondMatch(t *testing.T) {
+	f := newManualFixture(t)
+	first := f.uploaded(f.csv("1.00,A-1,"), "")
+	second := f.uploadedAnyway(f.csv("1.00,A-1,", "2.00,A-2,"))
+	f.payOutside(f.file(first)) // the service has not learned the outcome
+	f.sign(second, f.keys[0])
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +19,8 @@ const (
 	duplicatePeriod = 14 * day // the default of `tally pay`
 	// duplicateTimeout keeps a long history from using all the time of a request.
 	duplicateTimeout = nodeTimeout / 2
+	// A finding names up to namedMatches unpaid matches of a row and as many paid ones, and counts the others.
+	namedMatches = 3
 )
 
 // comparison is the result of a draft's duplicate check.
@@ -35,14 +38,17 @@ func (s *Service) compare(ctx context.Context, d draft) (c comparison) {
 	o := payrun.CompareOptions{Period: period, Accounts: s.Accounts, Checks: func(payer crypto.Address) bool {
 		return s.owns(payer) || body.Op.Kind() == ledger.KindTransferFrom
 	}}
+	o.Texts, o.Journals = d.Origin.Texts, s.journalsFor(d, drafts)
 	stalled := map[crypto.Hash]bool{}
 	for _, other := range drafts {
+		compared := payrun.Draft{ID: other.ID, Body: &other.File.Body, Texts: other.Origin.Texts}
 		switch {
 		case other.ID == d.ID:
 		case other.Outcome == wire.OutcomePaid, other.Replaced == samePayment && other.Transaction != nil:
-			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body, Paid: other.Transaction, Time: other.Finished})
+			compared.Paid, compared.Time = other.Transaction, other.Finished
+			o.Drafts = append(o.Drafts, compared)
 		case other.Outcome == "" && (d.Outcome != "" || other.precedes(d)):
-			o.Drafts = append(o.Drafts, payrun.Draft{ID: other.ID, Body: &other.File.Body})
+			o.Drafts = append(o.Drafts, compared)
 			stalled[other.ID] = other.Withdrawn || other.Rejection != "" || len(other.Declines) > 0
 		}
 	}
@@ -60,21 +66,30 @@ func (d draft) precedes(other draft) bool {
 	return !d.holds(other.File.Body.Sender, other.File.Body.Nonce) && (d.Sent || !d.Created.After(other.Created))
 }
 
-// findingOf returns the name of a resemblance's finding, or "" if it is only a warning.
-func findingOf(r payrun.Resemblance) string {
+// reasonsFor returns what the finding with a name says about a row. It returns nil if the row is not part of that finding.
+func reasonsFor(name string, r payrun.Resemblance) []string {
 	switch {
-	case r.Duplicate && r.Draft == nil && r.Hash == nil:
-		return repeatedRows
-	case r.Duplicate:
-		return duplicates
-	case r.Reused:
-		return reusedReference
+	case name == repeatedRows && r.Repeated:
+		return []string{r.Reason}
+	case name == findingOf(r.Matches):
+		return describeMatches(r.Matches)
 	}
-	return ""
+	return nil
 }
 
-// repeatFindings groups the rows that repeat other payments. An acceptance lasts when the other draft is paid, unless
-// that draft was stalled: the user then probably expected it never to be paid.
+// findingOf returns the name of the finding that has all the matches of a row, or "" if there are none.
+func findingOf(matches []payrun.Match) string {
+	switch {
+	case len(matches) == 0:
+		return ""
+	case matches[0].Duplicate():
+		return duplicates
+	}
+	return reusedReference
+}
+
+// repeatFindings groups the rows that repeat other payments. An acceptance covers exactly the set of each row's matches. It
+// lasts when another draft is paid, unless that draft was stalled: the user then probably expected it never to be paid.
 func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map[crypto.Hash]bool) (findings []finding) {
 	legs := describe.Outflows(op)
 	for _, f := range []finding{
@@ -85,20 +100,14 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 		var lines []string
 		var facts []any
 		for _, r := range found {
-			if findingOf(r) != f.Name {
+			reasons := reasonsFor(f.Name, r)
+			if reasons == nil {
 				continue
 			}
-			lines = append(lines, rowText(describe.RowOfLeg(op, r.Leg), r))
-			facts = append(facts, legs[r.Leg]) // a form can be sent again with another row in this position
-			for _, id := range r.Others {
-				facts = append(facts, r.Leg, id, stalled[id])
-			}
-			for r := &r; r != nil; r = r.Also {
-				if r.Draft != nil {
-					facts = append(facts, r.Leg, r.Draft, stalled[*r.Draft])
-				} else {
-					facts = append(facts, r.Leg, r.Hash)
-				}
+			lines = append(lines, numbered(describe.RowOfLeg(op, r.Leg), reasons))
+			facts = append(facts, r.Leg, legs[r.Leg]) // a form can be sent again with another row in this position
+			if f.Name != repeatedRows {
+				facts = append(facts, digestOfMatches(r.Matches, stalled))
 			}
 		}
 		if len(lines) > 0 {
@@ -109,29 +118,51 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 	return findings
 }
 
-// reasonOf describes a resemblance, and names its draft.
-func reasonOf(r payrun.Resemblance) string {
-	if r.Draft != nil {
-		return r.Reason + " (draft " + shortID(*r.Draft) + ")"
+// digestOfMatches ignores the order of the matches, which changes when one is paid.
+func digestOfMatches(matches []payrun.Match, stalled map[crypto.Hash]bool) string {
+	var ids []string
+	for _, m := range matches {
+		ids = append(ids, m.ID.String()+strconv.FormatBool(stalled[m.ID] && !m.Paid))
 	}
-	return r.Reason
+	slices.Sort(ids)
+	return digestOf(strings.Join(ids, " "))
 }
 
-// reasonsOf describes all the payments that a row repeats.
-func reasonsOf(r payrun.Resemblance) []string {
-	reasons := []string{reasonOf(r)}
-	if r.Also != nil {
-		reasons = append(reasons, reasonOf(*r.Also))
+// describeMatches limits the paid and the unpaid matches separately. A recurring payment always matches the previous
+// ones, which must not hide that it has been entered twice.
+func describeMatches(matches []payrun.Match) (reasons []string) {
+	count := map[bool]int{}
+	for _, m := range matches {
+		if count[m.Paid]++; count[m.Paid] <= namedMatches {
+			reasons = append(reasons, withDraft(m.Reason(), m.Draft))
+		}
 	}
-	if count := uint64(len(r.Others)); count > 0 {
-		reasons = append(reasons, "it also matches "+describe.Count(count, "more transaction or draft", "more transactions or drafts"))
+	if more := uint64(len(matches) - len(reasons)); more > 0 {
+		reasons = append(reasons, "it also matches "+describe.Count(more, "more transaction or draft", "more transactions or drafts"))
 	}
 	return reasons
 }
 
+// withDraft adds the name of a draft to a reason, unless id is nil.
+func withDraft(reason string, id *crypto.Hash) string {
+	if id != nil {
+		return reason + " (draft " + shortID(*id) + ")"
+	}
+	return reason
+}
+
+// rowText describes all that a row resembles.
 func rowText(number int, r payrun.Resemblance) string {
-	prefix := fmt.Sprintf("row %d: ", number)
-	return prefix + strings.Join(reasonsOf(r), "\n"+prefix)
+	reasons := describeMatches(r.Matches)
+	if r.Repeated || reasons == nil {
+		reasons = slices.Insert(reasons, 0, withDraft(r.Reason, r.Draft))
+	}
+	return numbered(number, reasons)
+}
+
+func numbered(row int, reasons []string) string {
+	prefix := fmt.Sprintf("row %d: ", row)
+	return prefix + strings.Join(reasons, "\n"+prefix)
 }
 
 // gapFindings returns a finding for an incomplete check. Like the journals of `tally pay`, the drafts make up for the

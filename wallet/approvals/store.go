@@ -47,6 +47,7 @@ type state struct {
 	Declines  []decline    `json:"declines,omitempty"`  // shared, and never modified
 	Accepted  []acceptance `json:"accepted,omitempty"`  // shared, and never modified
 	Upload    *upload      `json:"upload,omitempty"`    // nil unless the draft was made from a payment file
+	Origin    origin       `json:"origin,omitzero"`     // zero unless Upload is set
 	OldKeys   *keySet      `json:"oldKeys,omitempty"`   // of a key change: the account's keys at the latest attempt to send it
 
 	Outcome     string       `json:"outcome"` // wire.OutcomePaid or wire.OutcomeFailed; empty while the draft is open

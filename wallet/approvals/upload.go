@@ -1,13 +1,14 @@
 package approvals
 
 import (
-	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
@@ -18,15 +19,12 @@ import (
 	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
-// An upload is `tally pay --atomic --build`, with the journals in the service's directory. They add to the service's
-// duplicate check what the drafts lack: invoice texts, and the files whose drafts have been deleted.
+// An upload is `tally pay --atomic --build`, with the journals in the service's directory. It has the duplicate check of every
+// draft, which for an upload also compares invoice texts, and reads the journals of the uploads that the store has deleted.
 //
 // The journal is written after every check and before the draft, so a refused upload has none, and no draft can be paid
 // without one. A crash between the two leaves a journal whose draft nobody has seen. The next upload of those rows takes over
 // its nonce, which is safe even if that draft exists somewhere, because only one transaction with a nonce can be paid.
-
-// earlierUpload is the finding for the rows that only the journals show to be repeats.
-const earlierUpload = "earlierUpload"
 
 // upload is what a draft keeps of its payment file.
 type upload struct {
@@ -34,6 +32,32 @@ type upload struct {
 	Notes []string `json:"notes,omitempty"` // what the approvers should read before signing
 	// Invoices is a digest of the rows' invoice texts, or empty if they have none.
 	Invoices string `json:"invoices,omitempty"`
+}
+
+// origin is what the duplicate check needs to know about an upload, besides its transaction.
+type origin struct {
+	payrun.Texts
+	// Related lists the drafts whose journals the duplicate check must read if they are deleted: those that matched the file,
+	// and the uploads that were open at that time.
+	Related []crypto.Hash `json:"related,omitempty"`
+}
+
+func (s *Service) journalDir() string { return filepath.Join(s.Dir, "journals") }
+
+// journalsFor selects the journals with which a draft is compared, given the stored drafts. A new upload needs all that have no
+// draft. A journal never changes, so later checks skip those that the upload has ruled out.
+func (s *Service) journalsFor(d draft, drafts []draft) *payrun.Journals {
+	if d.Upload == nil {
+		return nil
+	}
+	stored := map[crypto.Hash]bool{}
+	for _, other := range drafts {
+		stored[other.ID] = true
+	}
+	const clockError = time.Hour
+	return &payrun.Journals{Dir: s.journalDir(), Reads: func(id crypto.Hash, written time.Time) bool {
+		return !stored[id] && (!stored[d.ID] || written.After(d.Created.Add(-clockError)) || slices.Contains(d.Origin.Related, id))
+	}}
 }
 
 // hasFile reports whether the draft has the payments of a file. Like `tally pay`, it ignores invoice texts that only one
@@ -116,39 +140,96 @@ func (p *page) draftUpload(file *paymentFile, body ledger.Body, repeated *draft)
 	if err != nil {
 		return d, err
 	}
-	run, err := p.reviewUpload(ctx, file.plan, shared)
-	if err != nil {
+	if err := p.checkRows(file); err != nil {
 		return d, err
 	}
-	defer run.Close()
-	if len(run.review.BadRows) > 0 {
-		var problems []csvfile.Problem
-		for row, cause := range run.review.BadRows {
-			problems = append(problems, csvfile.Problem{Line: run.Rows[row].Line, Cause: cause})
-		}
-		return d, p.rejectFile(problems)
+	var compared comparison
+	compareWith := func(nonce ledger.Nonce) {
+		body.Nonce = nonce
+		d = newDraft(&txfile.File{Network: p.Node.Network(), Body: body})
+		d.Form = p.Request.Form.Get("form")
+		d.Upload, d.Origin.Texts = &file.upload, file.plan.Texts()
+		compared = p.compare(ctx, d)
 	}
-	if run.nonce != nil {
-		body.Nonce = *run.nonce
-	} else if body.Nonce, err = p.reserve(ctx, body.Sender); err != nil {
-		return d, err
-	}
-	d = newDraft(&txfile.File{Network: p.Node.Network(), Body: body})
-	d.Form = p.Request.Form.Get("form")
 	journaled := false
-	if err = p.admitUpload(&d, file, run, repeated); err == nil {
-		d, err = p.addWith(ctx, d, nil, func(d draft) error {
-			journaled = true
-			if err := run.RecordDraft(body); err != nil {
-				return err
+	if shared != nil {
+		compareWith(*shared)
+	} else {
+		free, err := p.reserve(ctx, body.Sender)
+		if err != nil {
+			return d, err
+		}
+		defer func() {
+			if !journaled || body.Nonce != free {
+				p.reservations(body.Sender).Shared().Release(body.Sender, free)
 			}
-			return p.store.put(d)
-		})
+		}()
+		compareWith(free)
+		if lost := p.lostNonce(body.Sender, compared); lost != nil {
+			compareWith(*lost)
+		}
 	}
-	if !journaled && run.nonce == nil {
-		p.reservations(body.Sender).Shared().Release(body.Sender, body.Nonce)
+	if err := p.admitUpload(&d, file, compared, repeated); err != nil {
+		return d, err
 	}
-	return d, err
+	d.Origin.Related = p.related(compared)
+	return p.addWith(ctx, d, nil, func(d draft) error {
+		journaled = true
+		if err := payrun.RecordDraft(p.Node, p.journalDir(), file.plan, body); err != nil {
+			return err
+		}
+		return p.store.put(d)
+	})
+}
+
+// checkRows refuses a file that has rows which the ledger would reject, and completes its notes.
+func (p *page) checkRows(file *paymentFile) error {
+	checked, err := payrun.CheckRows(p.Request.Context(), p.Node, file.plan, file.plan.AllRows(), func(string) {})
+	if err != nil {
+		return incomplete(err)
+	}
+	if len(checked.BadRows) > 0 {
+		var problems []csvfile.Problem
+		for row, cause := range checked.BadRows {
+			problems = append(problems, csvfile.Problem{Line: file.plan.Rows[row].Line, Cause: cause})
+		}
+		return p.rejectFile(problems)
+	}
+	if count := uint64(checked.NewAccounts); count > 0 {
+		file.Notes = slices.Insert(file.Notes, 0,
+			"The payments create "+describe.Count(count, "new account", "new accounts")+". Funds sent to a mistyped address are lost.")
+	}
+	file.Notes = forClerks(file.Notes)
+	return nil
+}
+
+// lostNonce returns the nonce of a matching journal whose draft was never stored, or nil if there is none.
+func (s *Service) lostNonce(payer crypto.Address, compared comparison) *ledger.Nonce {
+	drafts := s.store.list()
+	for _, r := range compared.found {
+		for _, m := range r.Matches {
+			if m.LostNonce != nil && !slices.ContainsFunc(drafts, func(d draft) bool { return d.holds(payer, *m.LostNonce) }) {
+				return m.LostNonce
+			}
+		}
+	}
+	return nil
+}
+
+// related returns origin.Related.
+func (s *Service) related(compared comparison) []crypto.Hash {
+	ids := map[crypto.Hash]bool{}
+	for _, r := range compared.found {
+		for _, m := range r.Matches {
+			ids[m.ID] = true
+		}
+	}
+	for _, d := range s.store.list() {
+		if d.Upload != nil && d.Outcome == "" {
+			ids[d.ID] = true
+		}
+	}
+	return slices.Collect(maps.Keys(ids))
 }
 
 // replacedNonce returns the nonce of the withdrawn draft that the form replaces, or nil if it replaces none.
@@ -165,63 +246,9 @@ func (p *page) replacedNonce(payer crypto.Address) (*ledger.Nonce, error) {
 		"and only until it is paid, has failed or has an open replacement; look for it in the list of drafts")
 }
 
-// uploadRun is a reviewed run that is ready to record a draft of all its valid rows.
-type uploadRun struct {
-	*payrun.Run
-	review  *payrun.Review
-	nonce   *ledger.Nonce  // that the draft shares with an earlier one; nil if it needs a free one
-	repeats map[int]repeat // by row
-}
-
-// repeat is a row's match according to the journals.
-type repeat struct {
-	payrun.Result
-	conflict bool // the reference and the invoice text disagree about whether it is the same payment
-}
-
-// reviewUpload opens and reviews a run. The caller must close it.
-func (s *Service) reviewUpload(ctx context.Context, plan payrun.Plan, shared *ledger.Nonce) (*uploadRun, error) {
-	// The service's own check decides whether the history is too short.
-	o := payrun.ReviewOptions{Period: duplicatePeriod, Replaces: shared, AcceptShortHistory: true, Progress: func(string) {}}
-	repeats := map[int]repeat{}
-	for { // at most three rounds: each further one sets another option
-		run, err := payrun.Open(s.Node, filepath.Join(s.Dir, "journals"), plan)
-		if err != nil {
-			return nil, err
-		}
-		review, err := run.Review(ctx, o)
-		if err == nil && len(run.Remaining())+len(review.BadRows) == len(plan.Rows) {
-			return &uploadRun{run, review, o.Replaces, repeats}, nil
-		}
-		run.Close()
-		if err != nil {
-			return nil, incomplete(err)
-		}
-		lost := slices.IndexFunc(review.Drafts, func(nonce ledger.Nonce) bool {
-			return !slices.ContainsFunc(s.store.list(), func(d draft) bool { return d.holds(plan.Payer, nonce) })
-		})
-		switch {
-		case o.OnDuplicate == payrun.Repeat:
-			return nil, reject(http.StatusConflict, "the service's journals have an unfinished run of these rows: finish it with `tally pay`")
-		case o.Replaces == nil && lost >= 0:
-			o.Replaces = &review.Drafts[lost]
-		default:
-			o.OnDuplicate = payrun.Repeat // the findings stop the upload instead
-			for row, result := range run.Results {
-				if result.Status == payrun.Duplicate {
-					repeats[row] = repeat{Result: result}
-				}
-			}
-			for _, c := range review.Conflicts {
-				repeats[c.Row] = repeat{run.Results[c.Row], true}
-			}
-		}
-	}
-}
-
-// is reports whether a match, which has a draft or a transaction or both, is this draft. d can be nil.
-func (d *draft) is(id, transaction *crypto.Hash) bool {
-	return d != nil && (id != nil && *id == d.ID || transaction != nil && d.Transaction != nil && *transaction == *d.Transaction)
+// is reports whether a match is this draft. d can be nil.
+func (d *draft) is(m payrun.Match) bool {
+	return d != nil && (m.ID == d.ID || m.Hash != nil && d.Transaction != nil && *m.Hash == *d.Transaction)
 }
 
 // canCorrect reports whether a payer's upload can replace a draft once that draft is withdrawn.
@@ -235,66 +262,38 @@ func incomplete(cause error) error {
 		asRejection(cause).message)
 }
 
-// admitUpload refuses a draft that has findings which the clerk has not accepted, and adds the file's notes to it.
-func (p *page) admitUpload(d *draft, file *paymentFile, run *uploadRun, repeated *draft) error {
-	compared := p.compare(p.Request.Context(), *d)
+// admitUpload refuses a draft that has findings which the clerk has not accepted.
+func (p *page) admitUpload(d *draft, file *paymentFile, compared comparison, repeated *draft) error {
 	if compared.unchecked != nil && !payrun.IsLimit(compared.unchecked) {
 		return incomplete(compared.unchecked)
 	}
-	// The clerk corrects the file, so the form names its lines. The draft's page numbers the rows.
-	atLine := func(row int, reason string) string { return fmt.Sprintf("line %d: %s", run.Rows[row].Line, reason) }
-	reported, texts := map[int]string{}, map[string][]string{}
 	// The consent to a repeat accepts a finding only if that draft is the only match of each of its rows.
-	accepted := []string{duplicates, reusedReference, earlierUpload}
-	report := func(name string, row int, consented bool, reasons ...string) {
-		for _, reason := range reasons {
-			texts[name] = append(texts[name], atLine(row, reason))
-		}
-		accepted = slices.DeleteFunc(accepted, func(other string) bool { return other == name && !consented })
-	}
+	consented := map[string]bool{duplicates: true, reusedReference: true, repeatedRows: file.confirmed}
 	for _, r := range compared.found {
-		reported[r.Leg] = findingOf(r)
-		reasons := reasonsOf(r)
-		report(findingOf(r), r.Leg, len(reasons) == 1 && repeated.is(r.Draft, r.Hash), reasons...)
-		for r := &r; r != nil; r = r.Also {
-			if r.Draft != nil && (r.Duplicate || r.Reused) && !slices.Contains(p.Corrects, *r.Draft) && p.canCorrect(*r.Draft, file.plan.Payer) {
-				p.Corrects = append(p.Corrects, *r.Draft)
+		for _, m := range r.Matches {
+			if !repeated.is(m) {
+				consented[findingOf(r.Matches)] = false
+			}
+			if m.Draft != nil && !m.Paid && !slices.Contains(p.Corrects, *m.Draft) && p.canCorrect(*m.Draft, file.plan.Payer) {
+				p.Corrects = append(p.Corrects, *m.Draft)
 			}
 		}
 	}
-	var rows []string
-	var legs []ledger.Leg
-	for row := range run.Rows {
-		r, repeats := run.repeats[row]
-		if repeats && (r.conflict || reported[row] != duplicates && reported[row] != reusedReference) {
-			rows = append(rows, fmt.Sprintf("row %d: %s", row+1, r.Reason))
-			legs = append(legs, d.File.Body.Op.(*ledger.Transfer).Legs[row])
-			report(earlierUpload, row, repeated.is(nil, r.Hash), r.Reason)
-		}
-	}
-	if file.confirmed {
-		accepted = append(accepted, repeatedRows)
-	}
-	decided, notes := decisionIn(p.Request, compared.findings), file.Notes
-	if len(rows) > 0 {
-		decided.findings = append(decided.findings,
-			finding{Name: earlierUpload, digest: digestOf(rows, legs), Consent: "I accept that rows of an earlier file can be paid again"})
-		notes = slices.Insert(notes, 0, "The clerk has accepted that these rows may repeat an earlier file:\n"+firstLines(rows))
-	}
+	decided := decisionIn(p.Request, compared.findings)
 	for i, f := range decided.findings {
-		if lines := texts[f.Name]; len(lines) > 0 {
+		if consented[f.Name] {
+			decided.accepted = append(decided.accepted, f.Name)
+		}
+		// The clerk corrects the file, so the form names its lines. The draft's page numbers the rows.
+		var lines []string
+		for _, r := range compared.found {
+			for _, reason := range reasonsFor(f.Name, r) {
+				lines = append(lines, fmt.Sprintf("line %d: %s", file.plan.Rows[r.Leg].Line, reason))
+			}
+		}
+		if lines != nil {
 			decided.findings[i].Text = strings.Join(forClerks(lines), "\n")
 		}
 	}
-	for _, suspect := range run.review.Suspects {
-		if _, shown := reported[suspect.Row]; !shown {
-			notes = append(notes, fmt.Sprintf("row %d: %s.", suspect.Row+1, suspect.Reason))
-		}
-	}
-	if count := uint64(run.review.NewAccounts); count > 0 {
-		notes = slices.Insert(notes, 0, "The payments create "+describe.Count(count, "new account", "new accounts")+". Funds sent to a mistyped address are lost.")
-	}
-	d.Upload = &upload{file.Name, forClerks(notes), file.Invoices}
-	decided.accepted = append(decided.accepted, accepted...)
 	return decided.admit(d, creating)
 }

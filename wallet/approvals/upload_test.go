@@ -138,12 +138,12 @@ func TestUploadStopsAtOtherDuplicatesUntilTheyAreAccepted(t *testing.T) {
 	}
 }
 
-func TestJournalsStopAnInvoiceThatIsExportedWithAnotherReference(t *testing.T) {
+func TestInvoiceThatIsExportedWithAnotherReferenceIsStopped(t *testing.T) {
 	f := newFixture(t)
 	export := func(reference string) string { return f.pain001(reference, "Invoice 77") }
 	f.pay(f.uploaded(export("E-1"), ""))
-	refused := f.expect(f.upload(export("E-2"), ""), http.StatusConflict, `value="`+earlierUpload+":")
-	f.expect(f.words(f.uploaded(export("E-2"), formOf(refused.raw))), http.StatusOK, "The clerk has accepted that these rows may repeat")
+	refused := f.expect(f.upload(export("E-2"), ""), http.StatusConflict, `value="`+duplicates+":")
+	f.expect(f.words(f.uploaded(export("E-2"), formOf(refused.raw))), http.StatusOK, "same message ID and invoice text")
 }
 
 func TestJournalsRememberAFileWhoseDraftWasDeleted(t *testing.T) {

@@ -20,21 +20,48 @@ type Draft struct {
 	Body *ledger.Body
 	Paid *crypto.Hash // the transaction that applied it
 	Time time.Time    // when it was paid
+	Texts
+}
+
+// Texts are what a payment file says about the legs of a transaction. They are empty for other transactions.
+type Texts struct {
+	Message  string   `json:"message,omitempty"`  // as in Plan
+	Invoices []string `json:"invoices,omitempty"` // the Invoice of each row; nil if no row has one
+}
+
+// Texts returns the texts of a transaction that pays all the rows.
+func (p Plan) Texts() Texts {
+	t := Texts{Message: p.Message}
+	if slices.ContainsFunc(p.Rows, func(row payfile.Row) bool { return row.Invoice != "" }) {
+		for _, row := range p.Rows {
+			t.Invoices = append(t.Invoices, row.Invoice)
+		}
+	}
+	return t
+}
+
+func (t Texts) invoice(leg int) string {
+	if leg >= len(t.Invoices) {
+		return ""
+	}
+	return t.Invoices[leg]
 }
 
 // Resemblance is a leg that may repeat another payment.
 type Resemblance struct {
 	Leg       int  // an index in describe.Outflows, which includes new holds
-	Duplicate bool // the other payment has the same payee, asset, amount and reference, and is within the period
+	Duplicate bool // the other payment is a duplicate or a conflict within the period, or is an earlier leg
 	Reused    bool // it has the same payee, asset and reference, but another amount or is older; otherwise the leg is a suspect
+	Repeated  bool // it is an earlier leg
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
-	Hash      *crypto.Hash // the other payment's transaction; nil for an open draft or an earlier leg
-	// Also is a second payment that the leg repeats, if one of the two is paid and the other is not yet.
-	Also *Resemblance
-	// Others identifies the remaining drafts and transactions of the period that a duplicate or reused leg repeats. It is sorted.
-	Others []crypto.Hash
+	// Matches has every draft and transaction that makes the leg more than a suspect, starting with the closest. A repeated
+	// leg omits those of the earlier leg.
+	Matches []Match
 }
+
+// Duplicate reports whether the match is a duplicate or a conflict. Otherwise the leg reuses its reference.
+func (m Match) Duplicate() bool { return !m.match.reused }
 
 // LimitError means that Compare has read all that the nodes can offer, which is less than the period's payments.
 type LimitError string
@@ -50,7 +77,10 @@ func IsLimit(err error) bool {
 // CompareOptions configure Compare.
 type CompareOptions struct {
 	Period time.Duration // how far the check looks back
-	Drafts []Draft
+	Texts  Texts         // of the compared transaction
+	// Drafts are sorted from the newest to the oldest.
+	Drafts   []Draft
+	Journals *Journals // optional
 	// Accounts count as one payer, because an organisation can pay an invoice from any of them.
 	Accounts []crypto.Address
 	// Checks reports whether to check the legs of a payer.
@@ -58,8 +88,8 @@ type CompareOptions struct {
 }
 
 // Compare applies a run's duplicate rule to a transaction that belongs to no run. It compares each leg with the
-// drafts, the node's pending transactions, the payer's history and the earlier legs, and returns at most one
-// resemblance for each leg, in order. After an error, the result covers the sources that could be read.
+// drafts, their journals, the node's pending transactions, the payer's history and the earlier legs, and returns at most
+// one resemblance for each leg, in order. After an error, the result covers the sources that could be read.
 func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions) (found []Resemblance, failure error) {
 	id := node.Network().BodyHash(body)
 	knownBodies, drafted := map[crypto.Hash]bool{id: true}, draftsByPayer(o.Drafts)
@@ -70,6 +100,10 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	failure = resolveParts(ctx, node, plans)
 	searches := make([][]*search, len(plans))
 	for i, p := range plans {
+		p.Message = o.Texts.Message
+		for row, leg := range p.legs {
+			p.Rows[row].Invoice = o.Texts.invoice(leg)
+		}
 		for _, payer := range p.payers {
 			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows, assets: p.assets}, node: node}
 			review := &Review{Since: time.Now().Add(-o.Period)}
@@ -80,20 +114,15 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		}
 	}
 	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
-	paidDrafts := draftsByTransaction(o.Drafts)
 	for i, p := range plans {
 		var candidates []*candidate
-		older := referenceIndex{}
+		sources := newSourceIndex(p.Plan)
 		for _, s := range searches[i] {
-			for _, part := range drafted[s.Payer] { // last, because the node has the exact time of a payment
-				failure = cmp.Or(failure, s.addFromNode(ctx, part.origin, part.legs), s.addOlderDraft(ctx, older, part, p.Payer))
-			}
-			for _, c := range s.candidates {
-				c.From, c.payer = p.Payer, s.Payer
-			}
+			journaled, err := s.journaledDrafts(ctx, o.Journals, body)
+			failure = cmp.Or(failure, err, s.addDrafts(ctx, slices.Concat(drafted[s.Payer], journaled), sources, p.Payer))
 			candidates = append(candidates, s.candidates...)
 		}
-		found = append(found, p.resemblances(candidates, older, indexSources(candidates, paidDrafts))...)
+		found = append(found, p.resemblances(candidates, sources)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	for _, s := range slices.Concat(searches...) { // a limit must not hide a failure, which a retry can overcome
@@ -104,22 +133,63 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	return found, failure
 }
 
-// addOlderDraft adds a draft's payments to older if it was paid before the period, as if payer had made them.
-func (s *search) addOlderDraft(ctx context.Context, older referenceIndex, part draftPart, payer crypto.Address) (failure error) {
-	if part.origin.pending() || int64(part.origin.time) >= s.review.Since.Unix() {
-		return nil
+// addDrafts adds the payments of drafts to the node's candidates, and both to sources, as if payer had made them.
+func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourceIndex, payer crypto.Address) (failure error) {
+	own := func(c *candidate) *candidate {
+		c.From, c.payer = payer, s.Payer
+		return c
 	}
-	for _, leg := range part.legs {
-		if failure == nil {
-			failure = s.assets.resolve(ctx, s.node, leg)
+	onNode := slices.Clone(s.candidates)
+	byTransaction := identify(parts, onNode)
+	for _, part := range parts {
+		failure = cmp.Or(failure, s.add(ctx, part.origin, map[txLeg]int{}, part.payments))
+		part.old = part.origin.before(s.review.Since)
+		for _, p := range part.payments {
+			if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
+				sources.add(part.source, own(&candidate{p, part.origin}))
+			}
 		}
-		c := &candidate{s.assets.payment(leg), part.origin}
-		if s.references().find(c.payment, anyAmount) != nil {
-			c.From, c.payer = payer, s.Payer
-			older.add(c)
+	}
+	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool { return own(c).undated })
+	for _, c := range onNode {
+		from := source{id: *c.hash, slot: slot{id: *c.hash}}
+		if part := byTransaction[*c.hash]; part != nil {
+			from, c.draft = part.source, part.origin.draft
 		}
+		sources.add(from, c)
 	}
 	return failure
+}
+
+// identify ranks the drafts, and returns the one that stands for each transaction. If the node has a draft's transaction, the
+// draft gets the node's outcome and time, because the caller may not have learned them yet.
+func identify(parts []draftPart, onNode []*candidate) map[crypto.Hash]*draftPart {
+	byBody, byHash := map[crypto.Hash]origin{}, map[crypto.Hash]origin{}
+	for _, c := range onNode {
+		if byHash[*c.hash] = c.origin; c.draft != nil {
+			byBody[*c.draft] = c.origin
+		}
+	}
+	byTransaction := map[crypto.Hash]*draftPart{}
+	for i := range parts {
+		part := &parts[i]
+		o, applied := byBody[part.id]
+		if applied {
+			part.origin.hash = o.hash
+		}
+		if part.rank = i; part.origin.hash == nil {
+			continue
+		}
+		hash := *part.origin.hash
+		part.origin.time = cmp.Or(byHash[hash].time, part.origin.time)
+		if part.rank -= len(parts); applied {
+			part.rank -= len(parts)
+		}
+		if other := byTransaction[hash]; other == nil || part.rank < other.rank {
+			byTransaction[hash] = part
+		}
+	}
+	return byTransaction
 }
 
 // Overlap counts the legs of body that are duplicates of the legs of other, and those that are suspects.
@@ -197,59 +267,42 @@ func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plan
 	return plans
 }
 
-func (p *payerPlan) resemblances(candidates []*candidate, older referenceIndex, sources sourceIndex) (found []Resemblance) {
-	byRow, legs := map[int]Resemblance{}, describe.Outflows(p.op)
-	// A recurring payment always matches the previous one, which must not hide that it has been entered twice.
-	paid := p.matches(slices.DeleteFunc(slices.Clone(candidates), (*candidate).pending), older)
-	unpaid := p.matches(slices.DeleteFunc(slices.Clone(candidates), func(c *candidate) bool { return !c.pending() }), nil)
-	for row, m := range p.matches(candidates, older) {
-		r, named := p.resemblance(row, m, legs), []crypto.Hash{sources.idOf(m.origin)}
-		other, exists := unpaid[row]
-		if m.pending() {
-			other, exists = paid[row]
-		}
-		if exists && (other.evidence == sameReference || other.reused) {
-			r.Also = new(p.resemblance(row, other, legs))
-			named = append(named, sources.idOf(other.origin))
-		}
-		if r.Duplicate || r.Reused {
-			r.Others = sources.repeatedBy(p.payment(row), named)
-		}
-		if m.hash != nil {
-			r.Draft = cmp.Or(sources.paidDrafts[*m.hash], r.Draft)
-		}
-		byRow[row] = r
-	}
+func (p *payerPlan) resemblances(candidates []*candidate, sources sourceIndex) (found []Resemblance) {
+	legs := describe.Outflows(p.op)
+	payerOf := func(row int) crypto.Address { return legs[p.legs[row]].From }
+	paired, matches := pair(p.Plan, p.AllRows(), candidates, Stop), sources.matchesOf(p.Plan, payerOf)
+	earlierRows := map[int]int{}
 	for _, repeated := range p.repeatedRows() {
-		if !byRow[repeated.Row].Duplicate {
-			reason := fmt.Sprintf("row %d has the same payee, amount and reference", describe.RowOfLeg(p.op, p.legs[repeated.Earlier]))
-			byRow[repeated.Row] = Resemblance{Leg: p.legs[repeated.Row], Duplicate: true, Reason: reason}
-		}
+		earlierRows[repeated.Row] = repeated.Earlier
 	}
-	for _, r := range byRow {
+	for row := range p.Rows {
+		r := Resemblance{Leg: p.legs[row], Matches: matches[row]}
+		m, isPaired := paired[row]
+		switch earlier, repeats := earlierRows[row]; {
+		case repeats && !(isPaired && m.evidence == sameReference):
+			r.Duplicate, r.Repeated, r.Matches = true, true, without(r.Matches, matches[earlier])
+			r.Reason = fmt.Sprintf("row %d has the same payee, amount and reference", describe.RowOfLeg(p.op, p.legs[earlier]))
+		case len(r.Matches) > 0:
+			closest := r.Matches[0]
+			r.Duplicate, r.Reused = closest.Duplicate(), !closest.Duplicate()
+			r.Reason, r.Draft = closest.Reason(), closest.Draft
+		case isPaired:
+			r.Reason, r.Draft = reasonFor(m, p.payment(row), payerOf(row)), m.draft
+		default:
+			continue
+		}
 		found = append(found, r)
 	}
 	return found
 }
 
-// matches returns the match of each row that has one among the candidates or the older payments.
-func (p *payerPlan) matches(candidates []*candidate, older referenceIndex) map[int]match {
-	matches := pair(p.Plan, p.AllRows(), candidates, Stop)
-	matchOtherAmounts(p.Plan, p.AllRows(), candidates, matches)
-	matchBeforePeriod(p.Plan, p.AllRows(), older, matches)
-	return matches
-}
-
-// resemblance describes a row's match. legs are those of the whole transaction.
-func (p *payerPlan) resemblance(row int, m match, legs []ledger.Leg) Resemblance {
-	r := Resemblance{
-		Leg: p.legs[row], Duplicate: m.evidence == sameReference, Reused: m.reused,
-		Reason: m.describe(p.payment(row)), Draft: m.draft, Hash: m.hash,
+// without returns the matches that are not among others.
+func without(matches, others []Match) []Match {
+	omitted := map[crypto.Hash]bool{}
+	for _, m := range others {
+		omitted[m.ID] = true
 	}
-	if m.payer != legs[r.Leg].From {
-		r.Reason += " (from your other account " + m.payer.String() + ")"
-	}
-	return r
+	return slices.DeleteFunc(slices.Clone(matches), func(m Match) bool { return omitted[m.ID] })
 }
 
 // readRecent adds the node's payments. It returns an error if the latest ones may be missing.
@@ -279,9 +332,12 @@ func (s *search) limit() error {
 
 // draftPart is one payer's part of a draft.
 type draftPart struct {
-	origin origin
-	legs   []ledger.Leg
+	source
+	origin   origin
+	payments []payment
 }
+
+func slotOf(body *ledger.Body) slot { return slot{sender: body.Sender, nonce: body.Nonce} }
 
 // draftsByPayer splits the drafts, so that a collection from many payers does not read every draft for each of them.
 func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
@@ -291,13 +347,14 @@ func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
 		if d.Paid != nil {
 			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
 		}
-		for _, leg := range describe.Outflows(d.Body.Op) {
+		for i, leg := range describe.Outflows(d.Body.Op) {
 			list := parts[leg.From]
 			if len(list) == 0 || list[len(list)-1].origin.draft != o.draft {
-				list = append(list, draftPart{origin: o})
+				list = append(list, draftPart{source: source{id: d.ID, slot: slotOf(d.Body), listed: true}, origin: o})
 			}
 			last := &list[len(list)-1]
-			last.legs, parts[leg.From] = append(last.legs, leg), list
+			last.payments = append(last.payments, payment{leg, leg.Asset, d.Message, d.invoice(i)})
+			parts[leg.From] = list
 		}
 	}
 	return parts

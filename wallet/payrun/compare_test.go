@@ -2,8 +2,11 @@ package payrun
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -42,6 +45,79 @@ func TestDuplicatesAreFoundInDraftsInHistoryAndWithinOneTransfer(t *testing.T) {
 	duplicates, suspects, err := Overlap(t.Context(), o, bodyOf("INV-1", "INV-2"), bodyOf("INV-1", "INV-9"))
 	if err != nil || duplicates != 1 || suspects != 1 {
 		t.Errorf("got %d duplicates and %d suspects, want 1 of each: %v", duplicates, suspects, err)
+	}
+}
+
+func TestEachLegHasAllItsMatches(t *testing.T) {
+	o := newOffice(t)
+	const open, recent, old, older = 0, time.Minute, 2 * time.Hour, 3 * time.Hour
+	type earlier struct {
+		file  string // "MESSAGE-ID|ROW|ROW...", where each row is "REFERENCE:INVOICE-TEXT"
+		age   time.Duration
+		nonce ledger.Nonce
+	}
+	for _, c := range []struct {
+		rows   string
+		drafts []earlier
+		want   string // the drafts that match each leg
+	}{
+		{"m|1:a", []earlier{{"m|2:a", open, 1}, {"n|1:b", recent, 2}, {"|1", recent, 3}, {"|1", old, 4}, {"m|3:a", old, 5}}, "[[2 1 0 3]]"},
+		{"|1", []earlier{{"|1", open, 1}, {"|1", open, 1}}, "[[0]]"},
+		{"|1", []earlier{{"|1", open, 1}, {"|1", recent, 1}}, "[[1]]"},
+		{"|Łódź-1", []earlier{{"|£ódŸ-1", recent, 1}, {"|£ódŸ-1", old, 2}}, "[[0]]"},
+		{"m|1:a|1:b", []earlier{{"|1", recent, 1}, {"m|2:b", recent, 2}}, "[[0] [1]]"},
+		{"|1|", []earlier{{"|2|", old, 1}}, "[]"},
+		{"|1|", []earlier{{"|1|", old, 1}, {"|", older, 2}}, "[[0] [0]]"},
+	} {
+		draftOf := func(file string, nonce ledger.Nonce) Draft {
+			parts := strings.Split(file, "|")
+			p := o.export(parts[0], parts[1:]...)
+			return Draft{Body: &ledger.Body{Sender: p.Payer, Nonce: nonce, Op: p.Transfer(p.AllRows())}, Texts: p.Texts()}
+		}
+		compared := draftOf(c.rows, 99)
+		options := CompareOptions{Period: time.Hour, Texts: compared.Texts, Checks: func(crypto.Address) bool { return true }}
+		for i, e := range c.drafts {
+			d := draftOf(e.file, e.nonce)
+			if d.ID = (crypto.Hash{byte(i)}); e.age != open {
+				d.Paid, d.Time = &crypto.Hash{byte(i), 1}, time.Now().Add(-e.age)
+			}
+			options.Drafts = append(options.Drafts, d)
+		}
+		found, err := Compare(t.Context(), o, compared.Body, options)
+		got := make([][]byte, len(found))
+		for i, r := range found {
+			for _, m := range r.Matches {
+				got[i] = append(got[i], m.ID[0])
+			}
+		}
+		if err != nil || fmt.Sprint(got) != c.want {
+			t.Errorf("%s after %v: got %v, want %s: %v", c.rows, c.drafts, got, c.want, err)
+		}
+	}
+}
+
+func TestCompareReadsTheJournalsOfDrafts(t *testing.T) {
+	o, dir := newOffice(t), t.TempDir()
+	p := o.plan("INV-1")
+	body := ledger.Body{Sender: p.Payer, Nonce: 7, Op: p.Transfer(p.AllRows())}
+	if err := RecordDraft(o, dir, p, body); err != nil {
+		t.Fatal(err)
+	}
+	options := CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true },
+		Journals: &Journals{dir, func(crypto.Hash, time.Time) bool { return true }}}
+	if found, err := Compare(t.Context(), o, &body, options); err != nil || len(found) != 0 {
+		t.Errorf("a draft with the same nonce matches: %+v, %v", found, err)
+	}
+	body.Nonce++
+	if found, err := Compare(t.Context(), o, &body, options); err != nil || len(found) != 1 || *found[0].Matches[0].LostNonce != 7 {
+		t.Errorf("got %+v, %v", found, err)
+	}
+	corrupt := filepath.Join(journalDir(dir, o.Network(), p.Payer), draftPrefix+crypto.Hash{}.String()+journalSuffix)
+	if err := os.WriteFile(corrupt, []byte("{\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Compare(t.Context(), o, &body, options); !errors.As(err, new(*JournalError)) {
+		t.Errorf("got %v for a corrupt journal", err)
 	}
 }
 

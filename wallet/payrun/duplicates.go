@@ -412,7 +412,11 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 			if item.Receipt == nil || s.compared != nil && *s.compared == item.Receipt.BodyHash {
 				continue
 			}
-			if err := s.addFromNode(ctx, origin{hash: item.Hash, time: item.BlockTime}, s.debitsIn(item.Receipt)); err != nil {
+			o := origin{hash: item.Hash, time: item.BlockTime}
+			if s.knownBodies[item.Receipt.BodyHash] {
+				o.draft = &item.Receipt.BodyHash
+			}
+			if err := s.addFromNode(ctx, o, s.debitsIn(item.Receipt)); err != nil {
 				return err
 			}
 		}

@@ -284,7 +284,7 @@ func (c *contents) readEntry(line []byte, network *ledger.Network, open map[cryp
 // RecordDraft notes that a transaction file was built for the run, so that the duplicate check counts its
 // legs as pending until it is paid or fails.
 func (r *Run) RecordDraft(body ledger.Body) error {
-	j := &journal{path: filepath.Join(r.dir, "draft-"+r.node.Network().BodyHash(&body).String()+journalSuffix)}
+	j := &journal{path: filepath.Join(r.dir, draftPrefix+r.node.Network().BodyHash(&body).String()+journalSuffix)}
 	h := r.header(r.Remaining())
 	h.Draft = &body
 	return errors.Join(j.begin(h), j.close(), r.closeAbandoned())

@@ -51,10 +51,10 @@ type origin struct {
 	network    string         // the ID of the earlier network on which the payment was signed; empty for the node's network
 	run        *otherRun      // nil unless a journal records the payment
 	draft      *crypto.Hash   // the ID of a Draft, if it is the source
-	nonce      *ledger.Nonce  // of a journaled draft that the run's sender can still replace; otherwise nil
+	nonce      *ledger.Nonce  // of a journaled draft that the sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
-	started    time.Time      // of the journal in which an olderSearch found the payment
+	started    time.Time      // of the journal in which a payment from before the period was found
 }
 
 func (o origin) pending() bool { return o.time == 0 }
@@ -112,7 +112,6 @@ type match struct {
 	evidence evidence
 	later    bool // the user's decision to repeat payments was made before this one
 	reused   bool // the row is a Reuse
-	others   int  // for sameInvoice, the number of further payments that conflict in the same way
 }
 
 // describe returns a sentence about the payment that the given row may repeat.
@@ -142,9 +141,6 @@ func (m match) describe(row payment) string {
 	case m.evidence == beforePeriod:
 		return "reused reference: an equal payment with " + reference + " " + when + ", before the duplicate period"
 	case m.evidence == sameInvoice:
-		if m.others > 0 {
-			when += "; the row also matches " + describe.Count(uint64(m.others), "more payment", "more payments")
-		}
 		return "conflict: a payment with the same message ID and invoice text, but " + reference + ", " + when
 	case m.evidence == otherInvoice:
 		return "conflict: a payment with " + reference + " but another invoice text " + when
@@ -184,10 +180,10 @@ func pair(plan Plan, rows []int, candidates []*candidate, on OnDuplicate) map[in
 		expectsPaidRows := on == Skip || on == Continue || c.unfinished()
 		return c.Reference != "" || expectsPaidRows
 	})
-	byInvoiceText := func(p payment) payment {
+	byText := func(p payment) payment {
 		return payment{Leg: p.withReference(""), message: p.message, invoice: p.invoice}
 	}
-	p.pass(sameInvoice, byInvoiceText, func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })
+	p.pass(sameInvoice, byText, func(c *candidate, _ payment) bool { return c.message != "" && c.invoice != "" })
 	p.suspect(rows)
 	return p.matches
 }
@@ -260,7 +256,7 @@ func (p *pairing) pass(e evidence, key func(payment) payment, fits func(*candida
 		s := search{key(row), row.invoice != "", isGrouped(row.Reference)}
 		for list := byKey[s.key]; next[s] < len(list); next[s]++ {
 			if c := list[next[s]]; !paired[c] && fits(c, row) {
-				paired[c], p.matches[index] = e == sameReference, match{candidate: c, evidence: e, others: len(list) - 1}
+				paired[c], p.matches[index] = e == sameReference, match{candidate: c, evidence: e}
 				return true
 			}
 		}

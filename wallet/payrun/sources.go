@@ -3,77 +3,225 @@ package payrun
 import (
 	"bytes"
 	"cmp"
-	"maps"
+	"math"
 	"slices"
+	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// sourceIndex finds every draft and transaction that a row repeats. Pairing finds only the closest match, which could
-// otherwise hide a new one from a user who has accepted that match.
-type sourceIndex struct {
-	paidDrafts  map[crypto.Hash]*crypto.Hash // the ID of a draft, by the transaction that applied it
-	byReference map[referenceKey]idSet
-	byAmount    map[ledger.Leg]idSet // the payments without a reference
+// Pairing finds one match for a row, which is enough to stop a run. A user who accepts a repeat must know all of them, or the
+// accepted match could hide another. This file therefore applies every rule to every row, whatever else the row matches.
+
+// Match is a draft or a transaction that a leg may repeat. Drafts that share a nonce are one match, because only one of them
+// can be paid.
+type Match struct {
+	// ID is the ID of the draft, even after it is paid, or else the hash of the transaction.
+	ID    crypto.Hash
+	Draft *crypto.Hash // nil unless the match is in CompareOptions.Drafts
+	Hash  *crypto.Hash // of the transaction; nil if there is none
+	Paid  bool         // otherwise the outcome is unknown
+	// LostNonce is the nonce of a draft of the same sender that can still be paid, and that only a journal has. Otherwise it is nil.
+	LostNonce *ledger.Nonce
+
+	match match
+	row   *payment
+	from  crypto.Address // the account that pays the leg
 }
 
-type idSet map[crypto.Hash]bool
+// Reason describes the match.
+func (m Match) Reason() string { return reasonFor(m.match, *m.row, m.from) }
 
-func draftsByTransaction(drafts []Draft) map[crypto.Hash]*crypto.Hash {
-	ids := map[crypto.Hash]*crypto.Hash{}
-	for i, d := range slices.Backward(drafts) { // the first draft of a transaction takes precedence
-		if d.Paid != nil {
-			ids[*d.Paid] = &drafts[i].ID
+func reasonFor(m match, row payment, from crypto.Address) string {
+	if m.payer != from {
+		return m.describe(row) + " (from your other account " + m.payer.String() + ")"
+	}
+	return m.describe(row)
+}
+
+// rule is a way in which a row can repeat a payment. The closest come first.
+type rule int
+
+const (
+	byEverything rule = iota // the payee, asset, amount, reference and invoice text
+	byAmountAndReference
+	byInvoiceText // and by message ID, payee, asset and amount
+	byReference   // and by payee and asset
+	byGarbledReference
+)
+
+type ruleKey struct {
+	rule rule
+	referenceKey
+	message, invoice string
+}
+
+// ruleKeys returns the keys under which to store a payment, and those under which its matches are stored.
+func ruleKeys(p payment) (own, equal []ruleKey) {
+	stored, sought := referenceKeys(normal(p.Leg))
+	add := func(r rule, amount ledger.Amount, invoice string) {
+		for _, key := range stored {
+			key.leg.Amount = amount
+			own = append(own, ruleKey{r, key, "", invoice})
+		}
+		for _, key := range sought {
+			key.leg.Amount = amount
+			equal = append(equal, ruleKey{r, key, "", invoice})
 		}
 	}
-	return ids
+	if p.invoice != "" {
+		add(byEverything, p.Amount, p.invoice)
+	}
+	add(byAmountAndReference, p.Amount, "")
+	if p.message != "" && p.invoice != "" {
+		key := ruleKey{byInvoiceText, referenceKey{leg: p.withReference("")}, p.message, p.invoice}
+		own, equal = append(own, key), append(equal, key)
+	}
+	if hasReference(p.Leg) {
+		add(byReference, ledger.Amount{}, "")
+	}
+	if leg := masked(p.Leg); leg != p.Leg {
+		key := ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}}
+		if equal = append(equal, key); canBeGarbled(p.Reference) {
+			own = append(own, key)
+		}
+	}
+	return own, equal
 }
 
-func indexSources(candidates []*candidate, paidDrafts map[crypto.Hash]*crypto.Hash) sourceIndex {
-	x := sourceIndex{paidDrafts, map[referenceKey]idSet{}, map[ledger.Leg]idSet{}}
-	for _, c := range candidates {
-		if !hasReference(c.Leg) {
-			addID(x.byAmount, c.withReference(""), x.idOf(c.origin))
-			continue
-		}
-		own, _ := referenceKeys(c.withoutAmount())
-		for _, key := range own {
-			addID(x.byReference, key, x.idOf(c.origin))
+// source is the draft or transaction of some payments.
+type source struct {
+	id     crypto.Hash // see Match.ID
+	slot   slot
+	rank   int  // among the sources with the same slot, the lowest is the match
+	listed bool // in CompareOptions.Drafts
+	old    bool // it was paid before the period
+}
+
+// slot is what only one source can use: a draft's nonce, or else the source's ID.
+type slot struct {
+	sender crypto.Address
+	nonce  ledger.Nonce
+	id     crypto.Hash
+}
+
+// sourceIndex has, for each key of some rows, the first payment of each source with that key.
+type sourceIndex map[ruleKey]map[source]*candidate
+
+func newSourceIndex(p Plan) sourceIndex {
+	x := sourceIndex{}
+	for row := range p.Rows {
+		_, keys := ruleKeys(p.payment(row))
+		for _, key := range keys {
+			x[key] = map[source]*candidate{}
 		}
 	}
 	return x
 }
 
-func addID[K comparable](sets map[K]idSet, key K, id crypto.Hash) {
-	if sets[key] == nil {
-		sets[key] = idSet{}
-	}
-	sets[key][id] = true
-}
-
-// idOf returns the ID of a payment's draft, which does not change when the draft is paid, or else its transaction's hash.
-func (x sourceIndex) idOf(o origin) crypto.Hash {
-	if o.hash == nil {
-		return *o.draft
-	}
-	return *cmp.Or(x.paidDrafts[*o.hash], o.hash)
-}
-
-// repeatedBy returns the sorted IDs of the sources that have a row's payee, asset and reference, except the given ones. If
-// the row has no reference, the amount must match instead.
-func (x sourceIndex) repeatedBy(row payment, except []crypto.Hash) []crypto.Hash {
-	ids := idSet{}
-	if hasReference(row.Leg) {
-		_, equal := referenceKeys(row.withoutAmount())
-		for _, key := range equal {
-			maps.Copy(ids, x.byReference[key])
+func (x sourceIndex) add(s source, c *candidate) {
+	keys, _ := ruleKeys(c.payment)
+	for _, key := range keys {
+		if sources := x[key]; sources != nil && sources[s] == nil {
+			sources[s] = c
 		}
-	} else {
-		maps.Copy(ids, x.byAmount[row.withReference("")])
 	}
-	for _, id := range except {
-		delete(ids, id)
+}
+
+// matchesOf returns all the matches of each row. The closest come first, and then the latest.
+func (x sourceIndex) matchesOf(p Plan, payerOf func(row int) crypto.Address) [][]Match {
+	all := make([][]Match, len(p.Rows))
+	// A row without a reference is usually a wage. It repeats an old payment only if other rows show that the file was paid by then.
+	firstPaid := int64(math.MaxInt64)
+	for row := range p.Rows {
+		if p.lacksReference(row) {
+			continue
+		}
+		all[row] = x.matches(p.payment(row), payerOf(row), math.MinInt64)
+		if len(all[row]) > 0 && all[row][0].match.evidence == beforePeriod {
+			firstPaid = min(firstPaid, all[row][0].match.unixTime())
+		}
 	}
-	return slices.SortedFunc(maps.Keys(ids), func(a, b crypto.Hash) int { return bytes.Compare(a[:], b[:]) })
+	for row := range p.Rows {
+		if p.lacksReference(row) {
+			all[row] = x.matches(p.payment(row), payerOf(row), firstPaid)
+		}
+	}
+	return all
+}
+
+// matches returns the matches of a row. It ignores the payments from before both the period and the Unix time since.
+func (x sourceIndex) matches(row payment, from crypto.Address, since int64) (matches []Match) {
+	type found struct {
+		source
+		match
+	}
+	bySlot := map[slot]found{}
+	_, keys := ruleKeys(row)
+	for _, key := range keys {
+		for s, c := range x[key] {
+			m, applies := key.rule.match(row, c, s.old)
+			if !applies || s.old && c.unixTime() < since {
+				continue
+			}
+			if other, exists := bySlot[s.slot]; !exists || s.rank < other.rank {
+				bySlot[s.slot] = found{s, m}
+			}
+		}
+	}
+	for _, f := range bySlot {
+		m := Match{ID: f.id, Hash: f.hash, Paid: !f.pending(), LostNonce: f.nonce, match: f.match, row: &row, from: from}
+		if f.listed {
+			m.Draft = f.draft
+		}
+		matches = append(matches, m)
+	}
+	slices.SortFunc(matches, func(a, b Match) int {
+		return cmp.Or(cmp.Compare(a.match.distance(), b.match.distance()), cmp.Compare(b.match.time, a.match.time), bytes.Compare(a.ID[:], b.ID[:]))
+	})
+	return matches
+}
+
+// match classifies a payment that has a row's key for the rule. Before the period, only references and equal payments count.
+func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool) {
+	switch {
+	case r == byInvoiceText:
+		return match{candidate: c, evidence: sameInvoice}, !old
+	case r == byGarbledReference:
+		return match{candidate: c, evidence: sameAmount, reused: true}, !old
+	case r == byReference:
+		return match{candidate: c, evidence: otherAmount, reused: true}, true
+	case old:
+		return match{candidate: c, evidence: beforePeriod, reused: true}, true
+	case c.Reference != "" && c.invoice != "" && row.invoice != "" && c.invoice != row.invoice:
+		return match{candidate: c, evidence: otherInvoice}, true
+	}
+	return match{candidate: c, evidence: sameReference}, true
+}
+
+// canMatch reports whether a rule or a warning can apply to a leg. It excludes most of the payrolls from before the period.
+func (s *search) canMatch(leg ledger.Leg, old bool) bool {
+	if old && hasReference(leg) {
+		return s.references().find(payment{Leg: leg}, anyAmount) != nil
+	}
+	return s.resembles(leg)
+}
+
+// distance orders matches: duplicates, conflicts, equal payments before the period, and then the other reuses.
+func (m match) distance() int {
+	return slices.Index([]evidence{sameReference, otherInvoice, sameInvoice, beforePeriod, sameAmount, otherAmount}, m.evidence)
+}
+
+// unixTime returns the block time of a payment, or the start of its journal if it is undated.
+func (o origin) unixTime() int64 {
+	if o.undated {
+		return o.started.Unix()
+	}
+	return int64(o.time)
+}
+
+// before reports whether a payment was made, if at all, before a time.
+func (o origin) before(t time.Time) bool {
+	return o.undated || !o.pending() && int64(o.time) < t.Unix()
 }
