@@ -46,10 +46,12 @@ type search struct {
 	withoutReference, identical func() map[ledger.Leg]bool
 	// references has the rows, and is also built on first use.
 	references func() referenceIndex
-	// sieve passes every leg that resembles a row, and is built on first use too.
-	sieve func() wire.Sieve
+	// These select at least the payments that resemble a row, on the node and in a journalIndex. They are built in the same way.
+	sieve        func() wire.Sieve
+	fingerprints func() map[fingerprint]bool
 
 	journals   []journalFile
+	indexes    *journalCache
 	runs       []*otherRun
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
@@ -84,6 +86,7 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 		return index
 	})
 	s.sieve = sync.OnceValue(func() wire.Sieve { return r.sieveOf(rows) })
+	s.fingerprints = sync.OnceValue(func() map[fingerprint]bool { return r.fingerprintsOf(rows) })
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
 			s.own[*result.Hash] = true
@@ -101,12 +104,14 @@ func (s *search) run(ctx context.Context) error {
 		}
 		s.counted[txLeg{skipped.hash, s.assets.canonical(skipped.leg)}]++
 	}
+	s.indexes = newJournalCache(s.dir, indexSuffix)
 	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
 	if err := s.readEarlierJournals(ctx); err != nil || s.rows == 0 {
 		return err
 	}
+	s.indexes.removeUnused()
 	if err := s.readNode(ctx); err != nil {
 		return err
 	}
@@ -234,7 +239,7 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	s.options.Progress("Checking for duplicates in earlier runs.")
 	reported := map[txLeg]int{}
 	var failure error // of the node, so it must not be reported as the journal's
-	read, err := readJournal(run.path, run.network, func(c *contents, e *entry, a *attempt) error {
+	read, err := s.readResembling(run, func(c *contents, e *entry, a *attempt) error {
 		switch s.classify(run, &c.header); {
 		case e.Status == Unknown: // even if it has failed, its assets are needed to recognise the header's digests
 			failure = s.assets.resolve(ctx, s.node, legsOf(&a.tx.Body)...)

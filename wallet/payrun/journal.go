@@ -180,12 +180,20 @@ type contents struct {
 	header
 	unresolved []*attempt // in order of rows
 	lastPaid   *ledger.Tx
-	size       int64
+	size       int64 // of the lines that have been read, which is the offset of an entry during its visit
 }
 
-// readJournal validates a journal and calls visit for each entry, with the attempt that the entry signs or
-// ends. The attempt is nil for skipped rows. An incomplete last line is ignored.
-func readJournal(path string, network *ledger.Network, visit func(*contents, *entry, *attempt) error) (*contents, error) {
+// entryVisitor receives an entry, with the attempt that it signs or ends. The attempt is nil for skipped rows.
+type entryVisitor func(*contents, *entry, *attempt) error
+
+// readJournal validates a journal and calls visit for each entry. An incomplete last line is ignored.
+func readJournal(path string, network *ledger.Network, visit entryVisitor) (*contents, error) {
+	return readJournalEntries(path, network, nil, visit)
+}
+
+// readJournalEntries is like readJournal. Unless offsets is nil, it parses only the entries that begin there, and empties
+// that set.
+func readJournalEntries(path string, network *ledger.Network, offsets map[int64]bool, visit entryVisitor) (*contents, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -194,13 +202,15 @@ func readJournal(path string, network *ledger.Network, visit func(*contents, *en
 	limited := &io.LimitedReader{R: file}
 	c := &contents{}
 	open := map[crypto.Hash]*attempt{}
-	lines := bufio.NewReader(limited)
+	lines := bufio.NewReaderSize(limited, 64<<10)
 	for number := 1; ; number++ {
 		limited.N = maxLineBytes
 		line, err := lines.ReadBytes('\n')
 		switch {
 		case limited.N == 0:
 			err = errors.New("the line is too long")
+		case err == io.EOF && len(offsets) > 0:
+			err = errors.New("an entry is missing")
 		case err == io.EOF && number > 1:
 			c.unresolved = slices.SortedFunc(maps.Values(open), func(a, b *attempt) int { return a.rows[0] - b.rows[0] })
 			return c, nil
@@ -208,7 +218,8 @@ func readJournal(path string, network *ledger.Network, visit func(*contents, *en
 			err = errors.New("the header is missing")
 		case err == nil && number == 1:
 			err = c.readHeader(line)
-		case err == nil:
+		case err == nil && (offsets == nil || offsets[c.size]):
+			delete(offsets, c.size)
 			err = c.readEntry(line, network, open, visit)
 		}
 		if err != nil {
@@ -248,7 +259,7 @@ func (c *contents) readHeader(line []byte) error {
 }
 
 // readEntry parses one entry and updates `open`, which holds the attempts that have no outcome.
-func (c *contents) readEntry(line []byte, network *ledger.Network, open map[crypto.Hash]*attempt, visit func(*contents, *entry, *attempt) error) error {
+func (c *contents) readEntry(line []byte, network *ledger.Network, open map[crypto.Hash]*attempt, visit entryVisitor) error {
 	e := &entry{}
 	if err := json.Unmarshal(line, e); err != nil || len(e.Rows) == 0 {
 		return errors.New("the entry is corrupt")

@@ -15,11 +15,13 @@ import (
 
 const (
 	cacheDirectory = "cache"
-	cacheSuffix    = ".fingerprints"
+	// Each suffix names a separate cache: for payments before the duplicate period, and for each journalIndex.
+	olderSuffix = ".fingerprints"
+	indexSuffix = ".index"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
 	cacheVersion    = "3 " + unicode.Version
 	fingerprintSize = 8
-	// maxCacheFileBytes holds four million payments, far more than one run signs.
+	// maxCacheFileBytes holds over a million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20
 )
 
@@ -45,12 +47,13 @@ func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 // journalCache has a file for each journal, with its fingerprints followed by a checksum. The payer's lock guards it.
 // A missing or damaged file only means that its journal is parsed again, so writes are not synced, and may fail.
 type journalCache struct {
-	dir  string
-	used map[string]bool // the keys of the existing journals
+	dir    string
+	suffix string
+	used   map[string]bool // the keys of the existing journals
 }
 
-func newJournalCache(payerDir string) *journalCache {
-	return &journalCache{filepath.Join(payerDir, cacheDirectory), map[string]bool{}}
+func newJournalCache(payerDir, suffix string) *journalCache {
+	return &journalCache{filepath.Join(payerDir, cacheDirectory), suffix, map[string]bool{}}
 }
 
 // key returns the name of a journal's file in the cache, which changes if the journal is modified.
@@ -60,7 +63,7 @@ func (c *journalCache) key(path string) (string, error) {
 		return "", err
 	}
 	sum := sha256.Sum256(fmt.Appendln(nil, cacheVersion, filepath.Base(filepath.Dir(path)), info.Name(), info.Size(), info.ModTime().UnixNano()))
-	key := fmt.Sprintf("%x%s", sum[:16], cacheSuffix)
+	key := fmt.Sprintf("%x%s", sum[:16], c.suffix)
 	c.used[key] = true
 	return key, nil
 }
@@ -95,11 +98,11 @@ func (c *journalCache) store(key string, list []fingerprint) {
 	}
 }
 
-// removeUnused deletes the files of journals that have been modified, renamed or deleted.
+// removeUnused deletes the files of journals that have been modified, renamed or deleted, or that no search reads any more.
 func (c *journalCache) removeUnused() {
 	files, _ := os.ReadDir(c.dir)
 	for _, file := range files {
-		if name := file.Name(); strings.HasSuffix(name, cacheSuffix) && !c.used[name] {
+		if name := file.Name(); strings.HasSuffix(name, c.suffix) && !c.used[name] {
 			_ = os.Remove(filepath.Join(c.dir, name))
 		}
 	}

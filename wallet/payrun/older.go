@@ -36,7 +36,7 @@ func searchKey(leg ledger.Leg) ledger.Leg {
 
 // findOlder searches all the journals, newest first, for the given rows.
 func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time) (*olderSearch, error) {
-	o := &olderSearch{s, newJournalCache(s.dir), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}, firstPaid}
+	o := &olderSearch{s, newJournalCache(s.dir, olderSuffix), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}, firstPaid}
 	if len(rows) == 0 || len(s.journals) == 0 {
 		return o, nil
 	}
