@@ -177,3 +177,10 @@ func TestADayThatHasEndedIsReportedOnlyOnceItIsFinal(t *testing.T) {
 		}
 	})
 }
+
+func TestEndOfTheYear9999IsReadAsUnixSeconds(t *testing.T) {
+	h := backOffice(t)
+	h.expect(t, "/payments?to=253402300799", http.StatusOK, `"items":[{`)
+	h.expect(t, aliceAccount+"/statement?asset=EUR&timeZone=Asia/Tokyo&to=253402300799", http.StatusOK, `"items":[{`)
+	h.expect(t, "/payments?to=253402300800", http.StatusUnprocessableEntity, "milliseconds")
+}

@@ -12,11 +12,11 @@ import (
 // Day is the number of seconds in a day. Block times have no leap seconds.
 const Day ledger.UnixTime = 24 * 3600
 
-// A number other than 0 is read as Unix seconds only if it has 9 to 11 digits, which covers the years 1973 to 5138.
+// A number other than 0 is read as Unix seconds only if it is in the years 1973 to 9999, whose end often means "no limit".
 // Any other number is far more likely to be a date such as 20260131, or a time in milliseconds.
 const (
 	minUnixSeconds = 100_000_000
-	maxUnixSeconds = 99_999_999_999
+	maxUnixSeconds = 253_402_300_799
 )
 
 // ParseDay parses a date and returns its first second in UTC.
