@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"os"
 	"path/filepath"
@@ -80,11 +81,9 @@ func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	h, err := readJournalHeader(file.path)
-	if err != nil {
+	h, err := s.readDraftHeader(file.path)
+	if h == nil {
 		return nil, err
-	} else if h.Draft == nil {
-		return nil, &JournalError{file.path, errors.New("the draft is missing")}
 	}
 	part := &draftPart{source: source{id: id, slot: slotOf(h.Draft)}, origin: origin{validUntil: h.Draft.ValidUntil}}
 	if s.isEarlier(file.network) {
@@ -93,7 +92,7 @@ func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash
 	if err := s.assets.resolve(ctx, s.node, legsOf(h.Draft)...); err != nil {
 		return nil, err
 	}
-	expired := h.Draft.ValidUntil != 0 && int64(h.Draft.ValidUntil) < s.review.Since.Unix()
+	expired := s.expiredBeforePeriod(h.Draft.ValidUntil)
 	part.payments = slices.DeleteFunc(h.payments(nil, legsOf(h.Draft)...), func(p payment) bool {
 		return !s.canMatch(s.assets.canonical(p.Leg), expired)
 	})
@@ -113,4 +112,36 @@ func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash
 		part.origin.nonce = &h.Draft.Nonce
 	}
 	return part, nil
+}
+
+func (s *search) expiredBeforePeriod(validUntil ledger.UnixTime) bool {
+	return validUntil != 0 && int64(validUntil) < s.review.Since.Unix()
+}
+
+// readDraftHeader returns nil if the draft has expired before the period, and the cache shows that it can match no row. The
+// journals of many years would otherwise use up the time of a check. The cache has the expiry, and then the fingerprints.
+func (s *search) readDraftHeader(path string) (*header, error) {
+	cache := newJournalCache(filepath.Dir(path), draftSuffix)
+	key, err := cache.key(path)
+	if err != nil {
+		return nil, err
+	}
+	list, cached := cache.load(key)
+	if cached && s.expiredBeforePeriod(ledger.UnixTime(binary.BigEndian.Uint64(list[0][:]))) {
+		wanted := s.fingerprints()
+		if !slices.ContainsFunc(list[1:], func(f fingerprint) bool { return wanted[f] }) {
+			return nil, nil
+		}
+	}
+	h, err := readJournalHeader(path)
+	if err != nil {
+		return nil, err
+	} else if h.Draft == nil {
+		return nil, &JournalError{path, errors.New("the draft is missing")}
+	}
+	if !cached {
+		expiry := fingerprint(binary.BigEndian.AppendUint64(nil, uint64(h.Draft.ValidUntil)))
+		cache.store(key, appendFingerprints([]fingerprint{expiry}, legsOf(h.Draft)...))
+	}
+	return h, nil
 }

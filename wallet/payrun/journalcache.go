@@ -15,9 +15,11 @@ import (
 
 const (
 	cacheDirectory = "cache"
-	// Each suffix names a separate cache: for payments before the duplicate period, and for each journalIndex.
+	// Each suffix names a separate cache: for payments before the duplicate period, for each journalIndex, and for the
+	// drafts that Compare reads.
 	olderSuffix = ".fingerprints"
 	indexSuffix = ".index"
+	draftSuffix = ".draft"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
 	cacheVersion    = "3 " + unicode.Version
 	fingerprintSize = 8
@@ -44,8 +46,8 @@ func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 	return list
 }
 
-// journalCache has a file for each journal, with its fingerprints followed by a checksum. The payer's lock guards it.
-// A missing or damaged file only means that its journal is parsed again, so writes are not synced, and may fail.
+// journalCache has a file for each journal, with its fingerprints followed by a checksum.
+// A missing or damaged file only means that its journal is parsed again, so writes need no lock or sync, and may fail.
 type journalCache struct {
 	dir    string
 	suffix string
