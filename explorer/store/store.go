@@ -96,12 +96,16 @@ func (s *Store) openSQLite(path string) error {
 		return err
 	}
 	dsn := func(pragmas ...string) string {
-		q := url.Values{"_pragma": append([]string{"busy_timeout(10000)", "journal_mode(WAL)", "synchronous(NORMAL)"}, pragmas...)}
+		// A commit logs a whole page for each row with a random key, so a new database gets small pages. The size is
+		// fixed once the file is in WAL mode. The driver sorts the values of _pragma, but applies _journal_mode after them.
+		q := url.Values{
+			"_pragma":       append([]string{"busy_timeout(10000)", "page_size(1024)", "synchronous(NORMAL)"}, pragmas...),
+			"_journal_mode": {"WAL"},
+		}
 		return (&url.URL{Scheme: "file", Opaque: (&url.URL{Path: file}).EscapedPath(), RawQuery: q.Encode()}).String()
 	}
-	// The cache holds the pages that a large commit changes. A checkpoint covers several such commits, so it copies
-	// the pages that they share only once.
-	if s.write, err = sql.Open("sqlite", dsn("cache_size(-48000)", "wal_autocheckpoint(16000)", "temp_store(MEMORY)")); err != nil {
+	// The cache holds the pages that a large commit changes.
+	if s.write, err = sql.Open("sqlite", dsn("cache_size(-48000)", "temp_store(MEMORY)")); err != nil {
 		return err
 	}
 	s.write.SetMaxOpenConns(1)

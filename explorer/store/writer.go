@@ -74,9 +74,12 @@ func (s *Store) lock(ctx context.Context) (*Writer, error) {
 		return nil, errors.Join(fmt.Errorf("connect: %w", err), w.Close())
 	}
 	if s.d == &postgres {
-		if err := w.lockPrimary(ctx); err != nil {
-			return nil, errors.Join(err, w.Close())
-		}
+		err = w.lockPrimary(ctx)
+	} else {
+		err = w.setCheckpointSize(ctx)
+	}
+	if err != nil {
+		return nil, errors.Join(err, w.Close())
 	}
 	return w, nil
 }
@@ -352,6 +355,22 @@ func (w *Writer) Reset(ctx context.Context) error {
 		return err
 	}
 	w.s.publish(0, false)
+	return nil
+}
+
+// checkpointBytes is the size of the logged pages that triggers a checkpoint in SQLite. A checkpoint covers several
+// commits, so it copies the pages that they share only once.
+const checkpointBytes = 64_000 << 10
+
+// setCheckpointSize converts checkpointBytes to pages, whose size differs between databases.
+func (w *Writer) setCheckpointSize(ctx context.Context) error {
+	var pageBytes int
+	if err := w.conn.QueryRowContext(ctx, "PRAGMA page_size").Scan(&pageBytes); err != nil {
+		return fmt.Errorf("read the page size: %w", err)
+	}
+	if _, err := w.conn.ExecContext(ctx, fmt.Sprintf("PRAGMA wal_autocheckpoint = %d", checkpointBytes/pageBytes)); err != nil {
+		return fmt.Errorf("set the checkpoint size: %w", err)
+	}
 	return nil
 }
 
