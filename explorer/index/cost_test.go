@@ -6,6 +6,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"os"
+	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -123,6 +124,7 @@ func variedAmount(random *rand.Rand, low, high float64) ledger.Amount {
 
 // BenchmarkCost measures the index's CPU time and written bytes per transfer among a million accounts, including the
 // work that it defers. Under scripts/postgres, it uses PostgreSQL, and does not count the server's resources.
+// TALLY_EXPLORER_ACCOUNTS sets another number of accounts, which must be a multiple of accountsPerBlock.
 // TALLY_EXPLORER_ACCOUNTS_KEEP names a database in which to keep the accounts for later runs.
 //
 //	go test ./explorer/index -run '^$' -bench Cost -benchtime 1x -timeout 1h
@@ -139,7 +141,14 @@ func BenchmarkCost(b *testing.B) {
 	if testing.Short() {
 		scale = 1
 	}
-	db, m := d.Open(b), newMarket(b, scale*accountsPerBlock)
+	accounts := scale * accountsPerBlock
+	if text := os.Getenv("TALLY_EXPLORER_ACCOUNTS"); text != "" {
+		var err error
+		if accounts, err = strconv.Atoi(text); err != nil || accounts <= 0 || accounts%accountsPerBlock != 0 {
+			b.Fatalf("TALLY_EXPLORER_ACCOUNTS is %q; want a positive multiple of %d", text, accountsPerBlock)
+		}
+	}
+	db, m := d.Open(b), newMarket(b, accounts)
 	if height, _ := db.Height(); height < m.funded() {
 		m.index(b, db, int(m.funded()-height))
 	}
@@ -151,16 +160,19 @@ func BenchmarkCost(b *testing.B) {
 		{"backlog", scale/4 + 1, 1000, 0},
 		{"2000-per-second", scale/5 + 1, 500, 250 * time.Millisecond},
 		{"500-per-second", 8 * scale, 25, 50 * time.Millisecond}, // runs long enough for the holder ranking to be updated
+		{"100-per-second", 8 * scale, 5, 50 * time.Millisecond},
 	} {
 		b.Run(load.name, func(b *testing.B) {
 			m.perBlock, m.interval = load.perBlock, load.interval
 			transfers := float64(b.N * load.blocks * load.perBlock)
 			cpu := cpuTime(b)
-			written := writtenBytes()
+			written, stored := writtenBytes()
 			elapsed := m.index(b, db, b.N*load.blocks)
 			b.ReportMetric(transfers/elapsed.Seconds(), "transfers/s")
 			b.ReportMetric(float64((cpuTime(b)-cpu).Microseconds())/transfers, "CPU-µs/transfer")
-			b.ReportMetric(float64(writtenBytes()-written)/1000/transfers, "KB/transfer")
+			writtenAfter, storedAfter := writtenBytes()
+			b.ReportMetric(float64(writtenAfter-written)/1000/transfers, "KB/transfer")
+			b.ReportMetric(float64(storedAfter-stored)/1000/transfers, "disk-KB/transfer")
 		})
 	}
 }
@@ -180,9 +192,11 @@ func (m *market) index(b *testing.B, db *store.Store, blocks int) time.Duration 
 	}()
 	_ = db.Wait(ctx, m.top) // an error here means that Run failed, which is checked below
 	elapsed := time.Since(m.began)
-	for before := int64(math.MinInt32); !testing.Short() && writtenBytes() > before+10_000; {
-		before = writtenBytes()
+	for idle := testing.Short(); !idle; {
+		before, _ := writtenBytes()
 		awake.Sleep(ctx, 3*time.Second)
+		after, _ := writtenBytes()
+		idle = after <= before+10_000
 	}
 	cancel()
 	if err := <-ended; err != nil {
@@ -199,10 +213,13 @@ func cpuTime(b *testing.B) time.Duration {
 	return time.Duration(r.Utime.Nano() + r.Stime.Nano())
 }
 
-// writtenBytes returns the bytes that this process has written to files and sockets. Only Linux reports them.
-func writtenBytes() (written int64) {
+// writtenBytes returns the bytes that this process has written to files and sockets, and the bytes that the kernel
+// must store as a result, in whole blocks. Only Linux reports them.
+func writtenBytes() (written, stored int64) {
 	if text, err := os.ReadFile("/proc/self/io"); err == nil {
-		fmt.Sscanf(string(text), "rchar: %d\nwchar: %d", new(int64), &written)
+		var other int64
+		fmt.Sscanf(string(text), "rchar: %d\nwchar: %d\nsyscr: %d\nsyscw: %d\nread_bytes: %d\nwrite_bytes: %d",
+			&other, &written, &other, &other, &other, &stored)
 	}
-	return written
+	return written, stored
 }
