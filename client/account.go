@@ -57,16 +57,25 @@ func (c *Client) DebitsTo(
 	return c.Debits(ctx, account, asset, since, page)
 }
 
-// DebitsLike is like DebitsTo, but also lets the node omit the transactions in which no such transfer passes the sieve.
+// DebitFilter selects the transfers for DebitsLike.
+type DebitFilter struct {
+	Payees []crypto.Address
+	Sieve  wire.Sieve // nil for any amount and reference
+}
+
+// DebitsLike is like DebitsTo, but also lets the node omit the transactions in which no such transfer passes the sieve. If
+// the node or its gateway rejects the sieve, DebitsLike removes it from the filter, so that later pages do not send it again.
 func (c *Client) DebitsLike(
-	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, sieve wire.Sieve, since ledger.UnixTime, page wire.Page,
+	ctx context.Context, account, asset crypto.Address, f *DebitFilter, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
-	payees = listable(payees)
-	debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees, wire.Bytes(sieve))
-	if !rejectsFilter(err, payees, sieve) {
-		return debits, err
+	if payees := listable(f.Payees); f.Sieve != nil {
+		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees, wire.Bytes(f.Sieve))
+		if !rejectsFilter(err, payees, f.Sieve) {
+			return debits, err
+		}
+		f.Sieve = nil
 	}
-	return c.DebitsTo(ctx, account, asset, payees, since, page)
+	return c.DebitsTo(ctx, account, asset, f.Payees, since, page)
 }
 
 // listable returns nil unless ledger_listDebits accepts this number of payees.

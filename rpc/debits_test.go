@@ -8,6 +8,8 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -84,7 +86,7 @@ func TestFilteredDebitsAreThoseOfTheWholeList(t *testing.T) {
 				return e.From == bob && slices.Contains(chosen, e.To) && (len(filters) == 1 || e.To == chosen[0] && e.Amount == amount)
 			})
 		})
-		got, _, pruned := allDebits(t, h, since, 1+random.IntN(6), filters...)
+		got, _, pruned := allDebits(t, h, since, 1+random.IntN(16), filters...)
 		if pruned != wantPruned || !slices.EqualFunc(got, want, func(a, b wire.HistoryItem) bool { return *a.Hash == *b.Hash }) {
 			t.Fatalf("pruned to %d, since %d, %v: got %d items (%t), want %d (%t)", k.node.gone, since, filters, len(got), pruned, len(want), wantPruned)
 		}
@@ -106,6 +108,46 @@ func TestDebitsToAPayeeCostTheShorterOfTheTwoHistories(t *testing.T) {
 			if len(items) != 1 || *items[0].Hash != paid.Hash || calls != 1 || pruned {
 				t.Errorf("a busy %s, pruned to %d: %d items in %d calls, pruned is %t", busy, k.node.gone, len(items), calls, pruned)
 			}
+		}
+	}
+}
+
+// countingPlaces counts the queries for positions, and their results.
+type countingPlaces struct {
+	*memory
+	queries, listed int
+}
+
+func (c *countingPlaces) Places(q native.PlaceQuery) ([]ledger.Place, error) {
+	places, err := c.memory.Places(q)
+	c.queries, c.listed = c.queries+1, c.listed+len(places)
+	return places, err
+}
+
+// Anyone can pay a payer's payees, and one batch adds a position to each of their histories.
+func TestPayeesWithLongHistoriesAddAtMostOnePageOfWork(t *testing.T) {
+	const batches = 8
+	k := newBank(t, func(g *ledger.Genesis) {
+		for i := range 120 {
+			g.Accounts = append(g.Accounts, ledger.GenesisAccount{Address: crypto.Address{0x5a, byte(i)}})
+		}
+	})
+	var payees []crypto.Address
+	var legs []ledger.Leg
+	for i := range 120 {
+		payees = append(payees, crypto.Address{0x5a, byte(i)})
+		legs = append(legs, k.leg(k.shop, payees[i], 1, ""))
+	}
+	k.do(bob, transferOfLegs(k.leg(bob, payees[0], 1, "")))
+	for range batches {
+		k.do(k.shop, transferOfLegs(legs...))
+	}
+	for _, c := range []struct{ payees, limit, queries, listed int }{{120, 1000, 1, 1}, {50, 200, 51, 202}} {
+		node := &countingPlaces{memory: k.node}
+		h := newHarnessOver(t, jsonrpc.Options{}, k.node, node)
+		items, calls, _ := allDebits(t, h, 0, c.limit, payees[:c.payees])
+		if len(items) != 1 || calls != 1 || node.queries > c.queries || node.listed > c.listed {
+			t.Errorf("%+v: %d items in %d calls, after %d queries for %d positions", c, len(items), calls, node.queries, node.listed)
 		}
 	}
 }

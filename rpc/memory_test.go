@@ -437,15 +437,15 @@ func (m *memory) HeightSince(since ledger.UnixTime) (first ledger.Height, _ erro
 	return first, m.fail
 }
 
-func (m *memory) DebitEvents(_ crypto.Address, at ledger.Place) (events []ledger.Event, err error) {
+func (m *memory) DebitEvents(_ crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error) {
 	d, err := m.ResultsAt(at)
 	if err != nil {
-		return nil, err
+		return sender, nil, err
 	}
 	for _, e := range d.Receipts[0].Events {
 		events = append(events, e.Event)
 	}
-	return events, nil
+	return d.Receipts[0].Sender, events, nil
 }
 
 // FindPayment finds nothing, because these tests send no payments with an idempotency key.

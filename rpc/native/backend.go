@@ -125,9 +125,9 @@ type Backend interface {
 	// HeightSince returns the first height whose block time is at least since, which is Height+1 if there is none. It
 	// returns 1 if that block may have been pruned.
 	HeightSince(since ledger.UnixTime) (ledger.Height, error)
-	// DebitEvents returns the events of the transaction at a position that Places has listed. It may return none if that
-	// transaction has no leg from the account.
-	DebitEvents(account crypto.Address, at ledger.Place) ([]ledger.Event, error)
+	// DebitEvents returns the sender and events of the transaction at a position that Places has listed. It may return no
+	// events if another account sent it, and it has no leg from this one.
+	DebitEvents(account crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error)
 	// HoldHistory implements ledger.HoldHistory as the mempool does. Pruned or unreadable history counts as empty.
 	HoldHistory(addresses []crypto.Address) int
 	// Admit offers the results of ledger.Decode to the mempool, and returns once it is accepted or rejected. Verdict.Code

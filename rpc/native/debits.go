@@ -9,6 +9,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -16,6 +17,8 @@ const (
 	// maxDebitEvents is the number of examined events at which a page of debits ends. It bounds the work spent on
 	// large receipts that do not match.
 	maxDebitEvents = 4 * ledger.MaxLegs
+	// unreadEvents is how much a receipt counts if it has been loaded, but has no events that can match.
+	unreadEvents = 16
 	// sievedPerItem is the number of transactions that a page with a sieve may examine for each item of its limit.
 	sievedPerItem = 16
 )
@@ -145,12 +148,16 @@ func (a *API) debitPage(b *apikey.Binding, state ledger.Reader, f debitFilter, q
 		span *= sievedPerItem
 	}
 	q.Limit = span + 1
-	places, partly, err := retainedPlaces(q, func(q PlaceQuery) ([]ledger.Place, error) { return a.debitPlaces(q, searched) })
+	var cutShort bool
+	places, partly, err := retainedPlaces(q, func(q PlaceQuery) (places []ledger.Place, err error) {
+		places, cutShort, err = a.debitPlaces(q, searched)
+		return places, err
+	})
 	if err != nil {
 		return nil, err
 	}
 	page, examined := newHistoryPage(limit), 0
-	page.more = partly
+	page.more = partly || cutShort
 	for i, at := range places {
 		if i == span || page.full() || examined >= maxDebitEvents {
 			page.more = true
@@ -171,15 +178,17 @@ func (a *API) addDebit(page *historyPage, b *apikey.Binding, state ledger.Reader
 	if at.Index == ledger.OwnEvents {
 		return 0, nil
 	}
-	events, err := a.node.DebitEvents(f.account, at)
-	if err != nil {
-		return 0, err
+	sender, events, err := a.node.DebitEvents(f.account, at)
+	if err != nil || len(events) == 0 {
+		return unreadEvents, err
 	}
-	legs := f.legsIn(events)
-	if examined = len(events); b != nil {
-		examined = len(legs) // or the end of a page would reveal the size of other customers' transactions
+	// Only visible events count, or the end of a page would reveal the size of other customers' transactions.
+	for i := range events {
+		if visible.Any(b, sender) || visible.Event(b, &events[i]) {
+			examined++
+		}
 	}
-	if matches, err := f.matches(state, legs); err != nil || !matches {
+	if matches, err := f.matches(state, f.legsIn(events)); err != nil || !matches {
 		return examined, err
 	}
 	done, err := a.indexedResults(at)

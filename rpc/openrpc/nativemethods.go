@@ -305,7 +305,7 @@ var nativeDocs = map[string]methodDoc{
 		description: "The items are those of ledger_getHistory that have a `transfer` or `paidOut` event from the account, " +
 			"including payments by its spenders. Captures, redemptions, clawbacks and `reservesMoved` events are not listed. " +
 			"Each call examines up to `limit` transactions that the account sent or that debited it, so incoming payments cost nothing. " +
-			"Unless the API key is bound, it examines those of the payees instead if they are fewer, and 16 times as many with a `sieve`. " +
+			"Unless the API key is bound, a call may examine the payees' transactions instead, and a `sieve` raises that bound to 16 times `limit`. " +
 			"A page can therefore be empty; continue until `next` is null. " +
 			"A pruned node returns the error notKept after its last item, unless it has a block older than `since`.",
 		params: []paramDoc{

@@ -31,7 +31,7 @@ type unevenNodes struct {
 	from [2]ledger.Height
 }
 
-func (n unevenNodes) DebitsLike(_ context.Context, _, asset crypto.Address, _ []crypto.Address, _ wire.Sieve, _ ledger.UnixTime, _ wire.Page) (*wire.HistoryPage, error) {
+func (n unevenNodes) DebitsLike(_ context.Context, _, asset crypto.Address, _ *client.DebitFilter, _ ledger.UnixTime, _ wire.Page) (*wire.HistoryPage, error) {
 	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from[asset[0]]}).Error()}
 }
 
@@ -51,7 +51,7 @@ func (vanishing) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.
 	return &wire.PendingPage{Items: []wire.PendingItem{{Hash: crypto.Hash{1}}}}, nil
 }
 
-func (vanishing) DebitsLike(context.Context, crypto.Address, crypto.Address, []crypto.Address, wire.Sieve, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+func (vanishing) DebitsLike(context.Context, crypto.Address, crypto.Address, *client.DebitFilter, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
 	return &wire.HistoryPage{}, nil
 }
 

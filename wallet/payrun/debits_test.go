@@ -87,7 +87,7 @@ func TestDebitsMatchTheOutgoingTransfersInTheHistory(t *testing.T) {
 // withoutDebits is a node whose gateway blocks ledger_listDebits.
 type withoutDebits struct{ *office }
 
-func (withoutDebits) DebitsLike(context.Context, crypto.Address, crypto.Address, []crypto.Address, wire.Sieve, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+func (withoutDebits) DebitsLike(context.Context, crypto.Address, crypto.Address, *client.DebitFilter, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
 	return nil, &client.Error{Code: -32601, Name: "methodNotFound"}
 }
 
@@ -219,5 +219,21 @@ func TestDuplicatesAreFoundIfThePayeesExceedTheNodesRequestLimit(t *testing.T) {
 	o.Client = dialPartial(t, partialNode{small: true})
 	if found, err := compareAll(t, o, p); len(found) != 1 || err != nil {
 		t.Errorf("got %+v, %v", found, err)
+	}
+}
+
+func TestRejectedSieveIsSentOnlyOnce(t *testing.T) {
+	o, calls := newOffice(t), 0
+	node := dialPartial(t, partialNode{noPayees: true, before: func(method string) {
+		if method == "ledger_listDebits" {
+			calls++
+		}
+	}})
+	filter := &client.DebitFilter{Sieve: wire.NewSieve(1)}
+	for range 3 {
+		must(node.DebitsLike(t.Context(), o.signer.Address(), usd.Address, filter, 0, wire.Page{Limit: 1}))
+	}
+	if calls != 4 {
+		t.Errorf("three pages took %d calls", calls)
 	}
 }

@@ -369,11 +369,12 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 // in other banks' assets.
 func (s *search) readDebits(ctx context.Context) error {
 	since := ledger.UnixTime(max(s.review.Since.Unix(), 0))
+	filter := &client.DebitFilter{Sieve: s.sieve()}
 	for _, total := range s.Totals(s.AllRows()) {
 		asset := total.Asset.Address
-		payees := s.payeesOf(asset)
+		filter.Payees = s.payeesOf(asset)
 		read := func(page wire.Page) (*wire.HistoryPage, error) {
-			return s.node.DebitsLike(ctx, s.Payer, asset, payees, s.sieve(), since, page)
+			return s.node.DebitsLike(ctx, s.Payer, asset, filter, since, page)
 		}
 		if err := s.readPages(ctx, read); err != nil {
 			return err

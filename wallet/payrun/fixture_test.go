@@ -213,13 +213,13 @@ func (o *office) Status(ctx context.Context) (*wire.Status, error) {
 }
 
 func (o *office) DebitsLike(
-	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, sieve wire.Sieve, since ledger.UnixTime, page wire.Page,
+	ctx context.Context, account, asset crypto.Address, filter *client.DebitFilter, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
 	if o.prunedAt != 0 {
 		return nil, &client.Error{Code: wire.CodeNotFound, Name: "notKept"}
 	}
 	page.Limit = min(page.Limit, 3) // so that every search reads several pages
-	return o.Client.DebitsLike(ctx, account, asset, payees, sieve, since, page)
+	return o.Client.DebitsLike(ctx, account, asset, filter, since, page)
 }
 
 func (o *office) Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error) {

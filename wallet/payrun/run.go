@@ -50,9 +50,7 @@ type Node interface {
 	Allowance(context.Context, ledger.AllowanceID) (*wire.Allowance, error)
 	Simulate(context.Context, ledger.Body) (*wire.Simulation, error)
 	History(context.Context, wire.Subject, wire.Page) (*wire.HistoryPage, error)
-	DebitsLike(
-		ctx context.Context, account, asset crypto.Address, payees []crypto.Address, sieve wire.Sieve, since ledger.UnixTime, page wire.Page,
-	) (*wire.HistoryPage, error)
+	DebitsLike(ctx context.Context, account, asset crypto.Address, f *client.DebitFilter, since ledger.UnixTime, page wire.Page) (*wire.HistoryPage, error)
 	Pending(context.Context, wire.PendingFilter, wire.Page) (*wire.PendingPage, error)
 	Transaction(context.Context, crypto.Hash) (*wire.Transaction, error)
 	OutcomeOn(context.Context, *ledger.Network, ledger.Body) (*wire.Outcome, error)

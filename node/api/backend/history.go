@@ -34,9 +34,9 @@ func (b *Backend) HeightSince(since ledger.UnixTime) (ledger.Height, error) {
 	return b.Index.HeightSince(since)
 }
 
-func (b *Backend) DebitEvents(account crypto.Address, at ledger.Place) ([]ledger.Event, error) {
-	events, err := b.Index.DebitEvents(account, at)
-	return events, cmp.Or(b.checkRetained(at.Height), err)
+func (b *Backend) DebitEvents(account crypto.Address, at ledger.Place) (crypto.Address, []ledger.Event, error) {
+	sender, events, err := b.Index.DebitEvents(account, at)
+	return sender, events, cmp.Or(b.checkRetained(at.Height), err)
 }
 
 func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {

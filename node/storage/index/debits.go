@@ -47,26 +47,26 @@ func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
 // largeReceiptBytes is the size above which decoding a receipt costs more than looking for its debit keys.
 const largeReceiptBytes = 4 << 10
 
-// DebitEvents returns the events of the transaction at an indexed position. It returns none for a large transaction that
-// has not debited the account, so that strangers cannot make a search of a payee's history expensive. A missing receipt is
+// DebitEvents returns the sender and events of the transaction at an indexed position. It omits the events of a stranger's
+// large transaction that has not debited the account, which a search of a payee's history can meet. A missing receipt is
 // an error unless its block is pruned, so the caller must check Base afterwards.
-func (x *Index) DebitEvents(account crypto.Address, at ledger.Place) (events []ledger.Event, err error) {
+func (x *Index) DebitEvents(account crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error) {
 	defer x.watch(&err)
 	raw, err := x.db.Get(key(spaceReceipt, placeBytes(at)))
 	if err != nil || at.Height <= x.Base() {
-		return nil, err
+		return sender, nil, err
 	}
 	var r Receipt
 	if head := r.decodeHead(raw); head.err == nil && r.Sender != account && len(raw) > largeReceiptBytes && x.backfilled.Load() {
 		debited, err := x.otherSendersPlaces(Query{Account: &account, Asset: &crypto.Address{}, From: at, To: at, Limit: 1})
 		if len(debited) == 0 {
-			return nil, err
+			return r.Sender, nil, err
 		}
 	}
 	if err := r.decode(raw); err != nil {
-		return nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
+		return r.Sender, nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
 	}
-	return r.Events, nil
+	return r.Sender, r.Events, nil
 }
 
 // otherSendersPlaces returns, in no order, up to q.Limit positions for each asset at which another sender debited it.

@@ -40,12 +40,12 @@ func TestLargeReceiptsAreDecodedOnlyForTheAccountsThatPaid(t *testing.T) {
 	defer x.Close()
 	sent := b.Results[0].Events[0]
 	for i, account := range []crypto.Address{sent.From, collected.From, sent.To} {
-		events, err := x.DebitEvents(account, ledger.Place{Height: 1})
+		_, events, err := x.DebitEvents(account, ledger.Place{Height: 1})
 		if want := []int{201, 201, 0}[i]; len(events) != want || err != nil {
 			t.Errorf("account %d: got %d events, %v; want %d", i, len(events), err, want)
 		}
 	}
-	if _, err := x.DebitEvents(sent.From, ledger.Place{Height: 1, Index: 2}); err == nil {
+	if _, _, err := x.DebitEvents(sent.From, ledger.Place{Height: 1, Index: 2}); err == nil {
 		t.Error("a missing receipt looks like one without debits")
 	}
 }

@@ -51,8 +51,11 @@ func (x *Index) HeightSince(since ledger.UnixTime) (first ledger.Height, err err
 	older := sort.Search(int(max(x.Height(), base)-base), func(i int) bool {
 		block, failure := x.block(base + 1 + ledger.Height(i))
 		err = cmp.Or(err, failure)
-		return block == nil || block.Time >= since // nil if it has just been pruned
+		return block == nil || block.Time >= since
 	})
+	if err == nil && x.Base() != base { // some of those blocks may have been pruned during the search
+		return x.HeightSince(since)
+	}
 	if older == 0 {
 		return 1, err
 	}
