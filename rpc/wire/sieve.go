@@ -48,12 +48,16 @@ func mayHideDigit(r rune) bool { return r > unicode.MaxASCII && !unicode.IsLette
 
 type sieveKey [sha256.Size]byte
 
+// keyTextBytes holds the text of any key, which therefore needs no allocation.
+const keyTextBytes = 64
+
 func amountKey(payee crypto.Address, amount ledger.Amount) sieveKey {
-	return sha256.Sum256(append(payee[:], "="+amount.String()...))
+	text := append(append(make([]byte, 0, keyTextBytes), payee[:]...), '=')
+	return sha256.Sum256(append(text, amount.String()...))
 }
 
 func referenceKey(payee crypto.Address, reference string) sieveKey {
-	text := append(payee[:], '#')
+	text := append(append(make([]byte, 0, keyTextBytes), payee[:]...), '#')
 	for _, c := range []byte(reference) {
 		if '1' <= c && c <= '9' {
 			text = append(text, c)

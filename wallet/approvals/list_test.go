@@ -2,18 +2,10 @@ package approvals
 
 import (
 	"fmt"
-	"log/slog"
 	"net/http"
-	"net/http/httptest"
 	"net/url"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/tallystick/tallystick/crypto"
-	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
-	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 func TestListFindsDraftsAndPutsThoseThatAwaitTheKeyFirst(t *testing.T) {
@@ -36,34 +28,5 @@ func TestListFindsDraftsAndPutsThoseThatAwaitTheKeyFirst(t *testing.T) {
 		if got := strings.Count(page, "<article"); got != want || strings.Contains(page, "<b>") {
 			t.Errorf("%q finds %d drafts, want %d:\n%s", query, got, want, page)
 		}
-	}
-}
-
-// BenchmarkList measures the list at the limits on drafts, each of which has the most rows.
-func BenchmarkList(b *testing.B) {
-	account := chain.Accounts[0].Address
-	s := &Service{Node: node, Accounts: []crypto.Address{account}, Log: slog.New(slog.DiscardHandler), store: &store{drafts: map[crypto.Hash]draft{}}}
-	op := &ledger.Transfer{}
-	for i := range ledger.MaxLegs {
-		op.Legs = append(op.Legs, ledger.Leg{From: account, To: crypto.Address{1, byte(i), byte(i >> 8)}, Asset: usd(),
-			Amount: ledger.NewAmount(uint64(1000 + i)), Reference: fmt.Sprint("INVOICE-", i)})
-	}
-	for i := range maxOpen + maxFinished {
-		d := draft{ID: crypto.Hash{byte(i), byte(i >> 8)}, File: &txfile.File{Network: node.Network(), Body: ledger.Body{Sender: account, Op: op}}}
-		if d.Created = time.Now(); i >= maxOpen {
-			d.Outcome = wire.OutcomePaid
-		}
-		s.store.drafts[d.ID] = d
-	}
-	routes := s.routes()
-	for name, query := range map[string]string{"first": "", "signer": "signer=" + account.String(), "noText": "q=nobody", "noAmount": "q=1.23"} {
-		b.Run(name, func(b *testing.B) {
-			for b.Loop() {
-				w := httptest.NewRecorder()
-				if routes.ServeHTTP(w, httptest.NewRequest("GET", "/?"+query, nil)); w.Code != http.StatusOK {
-					b.Fatal(w.Body)
-				}
-			}
-		})
 	}
 }

@@ -92,7 +92,7 @@ type CompareOptions struct {
 // one resemblance for each leg, in order. After an error, the result covers the sources that could be read.
 func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions) (found []Resemblance, failure error) {
 	id := node.Network().BodyHash(body)
-	knownBodies, drafted := map[crypto.Hash]bool{id: true}, draftsByPayer(o.Drafts)
+	knownBodies := map[crypto.Hash]bool{id: true}
 	for _, d := range o.Drafts {
 		knownBodies[d.ID] = true
 	}
@@ -114,6 +114,7 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		}
 	}
 	readOtherNodes(ctx, node, slices.Concat(searches...)) // only now, because a slow node can use all the remaining time
+	drafted := draftsByPayer(o.Drafts, mayResemble(plans))
 	for i, p := range plans {
 		var candidates []*candidate
 		sources := newSourceIndex(p.Plan)
@@ -220,15 +221,19 @@ func Overlap(ctx context.Context, node Node, body, other *ledger.Body) (duplicat
 
 // resolveParts gives the parts of a transaction one assetMap, even after an error.
 func resolveParts(ctx context.Context, node Node, parts []*payerPlan) error {
-	var all Plan
-	for _, p := range parts {
-		all.Rows = append(all.Rows, p.Rows...)
-	}
-	assets, err := resolveAssets(ctx, node, all)
+	assets, err := resolveAssets(ctx, node, joined(parts))
 	for _, p := range parts {
 		p.assets = assets
 	}
 	return err
+}
+
+// joined returns a plan with the rows of all the parts, and no payer.
+func joined(parts []*payerPlan) (all Plan) {
+	for _, p := range parts {
+		all.Rows = append(all.Rows, p.Rows...)
+	}
+	return all
 }
 
 // payerPlan is one payer's part of a transaction.
@@ -339,8 +344,19 @@ type draftPart struct {
 
 func slotOf(body *ledger.Body) slot { return slot{sender: body.Sender, nonce: body.Nonce} }
 
-// draftsByPayer splits the drafts, so that a collection from many payers does not read every draft for each of them.
-func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
+// mayResemble returns a cheap test that passes at least the legs that resemble a row of the plans.
+func mayResemble(plans []*payerPlan) func(ledger.Leg) bool {
+	all, payees := joined(plans), map[crypto.Address]bool{}
+	for _, row := range all.Rows {
+		payees[row.To] = true
+	}
+	sieve := all.sieveOf(all.AllRows())
+	return func(leg ledger.Leg) bool { return payees[leg.To] && sieve.Passes(leg) }
+}
+
+// draftsByPayer splits the drafts, so that a collection from many payers does not read every draft for each of them. It keeps
+// only the wanted legs, because the drafts can have millions.
+func draftsByPayer(drafts []Draft, wanted func(ledger.Leg) bool) map[crypto.Address][]draftPart {
 	parts := map[crypto.Address][]draftPart{}
 	for _, d := range drafts {
 		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID}
@@ -348,6 +364,9 @@ func draftsByPayer(drafts []Draft) map[crypto.Address][]draftPart {
 			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
 		}
 		for i, leg := range describe.Outflows(d.Body.Op) {
+			if !wanted(leg) {
+				continue
+			}
 			list := parts[leg.From]
 			if len(list) == 0 || list[len(list)-1].origin.draft != o.draft {
 				list = append(list, draftPart{source: source{id: d.ID, slot: slotOf(d.Body), listed: true}, origin: o})

@@ -7,6 +7,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,33 @@ func TestDuplicatesAreFoundInDraftsInHistoryAndWithinOneTransfer(t *testing.T) {
 	duplicates, suspects, err := Overlap(t.Context(), o, bodyOf("INV-1", "INV-2"), bodyOf("INV-1", "INV-9"))
 	if err != nil || duplicates != 1 || suspects != 1 {
 		t.Errorf("got %d duplicates and %d suspects, want 1 of each: %v", duplicates, suspects, err)
+	}
+}
+
+func TestOnlyTheLegsOfDraftsThatMayResembleARowAreKept(t *testing.T) {
+	payer, other := crypto.Address{1}, crypto.Address{2}
+	legTo := func(payee crypto.Address, amount uint64, reference string) ledger.Leg {
+		return ledger.Leg{From: payer, To: payee, Amount: ledger.NewAmount(amount), Reference: reference}
+	}
+	var legs []ledger.Leg
+	for i := range uint64(1000) {
+		legs = append(legs, legTo(supplier, 100+i, fmt.Sprint("BILL-8", i)), legTo(other, 5, "INV-7"))
+	}
+	drafts := []Draft{
+		{ID: crypto.Hash{1}, Body: &ledger.Body{Sender: payer, Op: &ledger.Transfer{Legs: legs}}},
+		{ID: crypto.Hash{2}, Body: &ledger.Body{Sender: payer, Op: &ledger.Transfer{
+			Legs: []ledger.Leg{legTo(supplier, 6, "Rent"), legTo(supplier, 5, "Rent"), legTo(supplier, 6, "inv 007")},
+		}}, Texts: Texts{Invoices: []string{"neither", "amount", "reference"}}},
+	}
+	plans := plansOf(drafts[0].Body, []ledger.Leg{legTo(supplier, 5, "INV-7")}, nil)
+	var kept []string
+	for _, part := range draftsByPayer(drafts, mayResemble(plans))[payer] {
+		for _, p := range part.payments {
+			kept = append(kept, p.invoice)
+		}
+	}
+	if !slices.Equal(kept, []string{"amount", "reference"}) {
+		t.Errorf("kept the legs with the invoice texts %q", kept)
 	}
 }
 
