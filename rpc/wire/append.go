@@ -73,11 +73,38 @@ func setOf(names ...string) map[string]bool {
 
 // appendJSON writes the event's type, then its fields in the same order as in the ledger's outcome encoding.
 // Fields in the `numbers` set are JSON numbers, and all others are strings.
+//
+// The events of payments are the most frequent, so their fields are not converted to text and back.
 func (e *Event) appendJSON(out []byte) ([]byte, error) {
-	if e.Type == ledger.EventTransfer {
-		return e.appendTransfer(out), nil
+	switch e.Type {
+	case ledger.EventTransfer:
+		out = appendAddress(append(out, `{"type":"transfer","from":`...), e.From)
+		out = e.appendAmount(appendAddress(append(out, `,"to":`...), e.To))
+		out = appendString(append(out, `,"reference":`...), e.Reference)
+	case ledger.EventPaidOut:
+		out = appendAddress(append(out, `{"type":"paidOut","from":`...), e.From)
+		out = e.appendAmount(appendAddress(append(out, `,"payee":`...), e.Account))
+		out = appendString(append(out, `,"reference":`...), e.Reference)
+	case ledger.EventReservesMoved:
+		out = appendAddress(append(out, `{"type":"reservesMoved","from":`...), e.From)
+		out = e.appendAmount(appendAddress(append(out, `,"to":`...), e.To))
+		out = appendAddress(append(out, `,"payer":`...), e.Other)
+		out = appendAddress(append(out, `,"payee":`...), e.Account)
+	case ledger.EventPaidIn:
+		out = appendAddress(append(out, `{"type":"paidIn","payer":`...), e.Account)
+		out = e.appendAmount(appendAddress(append(out, `,"to":`...), e.To))
+		out = appendString(append(out, `,"reference":`...), e.Reference)
+		out = appendAddress(append(out, `,"hold":`...), e.Other)
+	default:
+		return e.appendAttributes(out)
 	}
-	return e.appendAttributes(out)
+	return append(out, '}'), nil
+}
+
+// appendAmount appends the fields asset and amount.
+func (e *Event) appendAmount(out []byte) []byte {
+	out = appendAddress(append(out, `,"asset":`...), e.Asset)
+	return appendString(append(out, `,"amount":`...), e.Amount.String())
 }
 
 // appendAttributes implements appendJSON for any event.
@@ -99,16 +126,6 @@ func (e *Event) appendAttributes(out []byte) ([]byte, error) {
 		}
 	}
 	return append(out, '}'), nil
-}
-
-// appendTransfer implements appendJSON for the most frequent event, without converting its fields to text and back.
-func (e *Event) appendTransfer(out []byte) []byte {
-	out = appendAddress(append(out, `{"type":"transfer","from":`...), e.From)
-	out = appendAddress(append(out, `,"to":`...), e.To)
-	out = appendAddress(append(out, `,"asset":`...), e.Asset)
-	out = appendString(append(out, `,"amount":`...), e.Amount.String())
-	out = appendString(append(out, `,"reference":`...), e.Reference)
-	return append(out, '}')
 }
 
 func appendAddress(out []byte, a crypto.Address) []byte {

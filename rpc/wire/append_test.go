@@ -11,8 +11,21 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// Receipts and history items are encoded to exactly the same bytes as with encoding/json, and a transfer event to
-// the same bytes as its attributes.
+var paymentEvents = []ledger.EventType{ledger.EventTransfer, ledger.EventPaidOut, ledger.EventReservesMoved, ledger.EventPaidIn}
+
+func TestPaymentEventsAreEncodedWithFewAllocations(t *testing.T) {
+	buffer := make([]byte, 0, 1000)
+	for _, kind := range paymentEvents {
+		e := Event{ledger.Event{Type: kind, Amount: ledger.NewAmount(1250), Reference: "INV-1"}}
+		direct := testing.AllocsPerRun(10, func() { _, _ = e.appendJSON(buffer) })
+		if general := testing.AllocsPerRun(10, func() { _, _ = e.appendAttributes(buffer) }); direct >= general {
+			t.Errorf("%s takes %v allocations, and %v through its attributes", kind.Name(), direct, general)
+		}
+	}
+}
+
+// Receipts and history items are encoded to exactly the same bytes as with encoding/json, and a payment's events to
+// the same bytes as their attributes.
 func TestReceiptAppendJSONMatchesEncodingJSON(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		hash := func(name string) (h crypto.Hash) {
@@ -36,13 +49,15 @@ func TestReceiptAppendJSONMatchesEncodingJSON(t *testing.T) {
 		}
 		for range rapid.IntRange(0, 3).Draw(r, "count") {
 			receipt.Events = append(receipt.Events, Event{ledger.Event{
-				Type: ledger.EventTransfer, From: address("from"), To: address("to"), Asset: address("asset"),
+				Type: rapid.SampledFrom(paymentEvents).Draw(r, "type"), Account: address("account"), Other: address("other"),
+				From: address("from"), To: address("to"), Asset: address("asset"),
 				Amount: ledger.NewAmount(rapid.Uint64().Draw(r, "amount")), Reference: text.Draw(r, "reference"),
 			}})
 		}
 		for _, e := range receipt.Events {
-			if want, err := e.appendAttributes(nil); err != nil || !bytes.Equal(e.appendTransfer(nil), want) {
-				r.Fatalf("%v\n%s\n%s", err, e.appendTransfer(nil), want)
+			got, _ := e.appendJSON(nil)
+			if want, err := e.appendAttributes(nil); err != nil || !bytes.Equal(got, want) {
+				r.Fatalf("%v\n%s\n%s", err, got, want)
 			}
 		}
 		want, err := json.Marshal(receipt)
