@@ -27,7 +27,7 @@ var reviewedReads = map[string]string{
 	"client.hasRecords":                    "it opens a directory",
 	"client.openSocket":                    "it reads from memory",
 	"wallet/payfile.Read":                  "it streams up to MaxFileBytes",
-	"wallet/payrun.readJournal":            "it reads one line of at most maxLineBytes at a time",
+	"wallet/payrun.readJournalEntries":     "it reads one line of at most maxLineBytes at a time",
 	"wallet/payrun.readJournalHeader":      "it reads one line of at most maxLineBytes",
 	"cmd/tally.readPassphraseFile":         "it stops after one line of at most maxPassphraseBytes",
 	"internal/atomicfile.SyncDir":          "it opens a directory",
