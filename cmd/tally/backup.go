@@ -135,6 +135,7 @@ func restoreBackup(c *cobra.Command, dir, home string, o recovery.RestoreOptions
 		text += fmt.Sprintf("  copy node_key.json and priv_validator_key.json into %s\n", nodehome.Dir(home).KeysDir())
 	}
 	text += "  check that p2p.peers lists the nodes that have joined since the backup\n"
+	text += fmt.Sprintf("  tally config check --home %s\n", program.ShellWord(home))
 	return show(c, restored, text+fmt.Sprintf("  tally start --home %s\n", program.ShellWord(home))+pauseNotice)
 }
 

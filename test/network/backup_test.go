@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -81,7 +82,10 @@ func TestValidatorRestoredFromABackupTakenUnderLoadVotesAgain(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n.tallyWith(nil, 0, "waiting does not help", "restore", "--home", string(home), dir)
+	advice, _ := n.tallyWith(nil, 0, "waiting does not help", "restore", "--home", string(home), dir)
+	if !strings.Contains(advice, "tally config check --home") {
+		t.Errorf("the restored settings can be those of an earlier release, but the next steps omit their check:\n%s", advice)
+	}
 	n.tallyWith(nil, 3, "already has a chain", "restore", "--home", string(home), dir)
 	n.Start(lost)
 	n.saysInLog(lost, "voting is paused until")
