@@ -27,6 +27,9 @@ var (
 	rehearsalControl  = flag.Bool("rehearsal.control", false, "stay on the latest release")
 )
 
+// currentSource is the source tree of the code under test.
+const currentSource = "../.."
+
 // The nodes of the rehearsal.
 const (
 	bankA         = iota // its host also runs Prometheus and the main payer
@@ -76,13 +79,16 @@ func planRehearsal(seed uint64) rehearsalPlan {
 type rehearsal struct {
 	*lifetime
 	rehearsalPlan
-	logs     string
-	source   string // the source tree of the latest release
-	signer   *process
-	services []*process // those that must be running
-	payers   map[string]*process
-	receiver *process
-	phases   []phase
+	logs               string
+	source             string // the source tree of the latest release
+	signer, prometheus *process
+	services           []*process // those that must be running
+	payers             map[string]*process
+	receiver           *process
+	phases             []phase
+
+	banks               []rehearsalBank // empty until they are founded
+	bankPayer, bankFeed *process
 }
 
 // phase is a named period of the rehearsal.
@@ -93,8 +99,8 @@ type phase struct {
 }
 
 // TestProductionRehearsal runs the deployment that the manual recommends, on a long chain of the latest release. While
-// payments continue, it follows the manual through an upgrade, three faults and a change of members. It reports times, but
-// fails only on a wrong result, an unexplained alert, or a wait that reaches stallTimeout.
+// payments continue, it follows the manual through an upgrade, the founding of two banks, three faults and a change of
+// members. It reports times, but fails only on a wrong result, an unexplained alert, or a wait that reaches stallTimeout.
 func TestProductionRehearsal(t *testing.T) {
 	if *rehearsalCache == "" {
 		t.Skip("scripts/rehearse runs this test")
@@ -102,20 +108,22 @@ func TestProductionRehearsal(t *testing.T) {
 	r := newRehearsal(t)
 	r.loadDeployment()
 	r.startDeployment()
-	r.startPrometheus()
-	r.startBackOffice()
+	r.startPrometheus(r.source)
+	r.startBackOffice(r.source)
 	end := time.Now().Add(*rehearsalDuration)
 	t.Cleanup(r.report)
 
 	r.phase("back up "+r.name(r.restored), func() { r.run(r.restored, "backup", r.backupDir(r.restored, "upgrade")) })
 	if !*rehearsalControl {
 		r.step("upgrade every node", r.upgradeNodes)
+		r.step("upgrade the alert rules and the clients", r.upgradeServices)
+		r.step("upgrade the protocol", r.upgradeProtocol)
+		r.step("found two banks", r.foundBanks)
 	}
-	r.step("upgrade the protocol", r.upgradeProtocol)
 	r.step("cut off the region of "+r.name(r.cutOff[0]), r.cutOffRegion)
 	r.step("damage the disk of "+r.name(r.damaged), r.damageDisk)
 	r.step("restore "+r.name(r.restored), r.restoreNode)
-	if *rehearsalControl { // 0.6.0 lacks commands that the next step needs, so a failure there would prove nothing
+	if *rehearsalControl { // the next step uses options that the latest release lacks
 		r.checkPayments()
 		return
 	}
@@ -123,6 +131,7 @@ func TestProductionRehearsal(t *testing.T) {
 	r.step("run undisturbed", func() { r.runUndisturbed(end) })
 
 	r.checkPayments()
+	r.checkBanks()
 	r.checkAgreement()
 	r.checkAlertHistory()
 	r.auditHistory()
@@ -141,6 +150,7 @@ func newRehearsal(t *testing.T) *rehearsal {
 	r.must(err)
 	binary, err := released.Latest().Build(r.source, Dir(t))
 	r.must(err)
+	r.inside(starts, "", filepath.Join(r.source, "scripts/build-typescript"))
 	for i, name := range []string{"bank-a", "bank-b", "bank-c", "bank-d", "sentry", "replica", "bank-e"} {
 		r.installed[i] = binary
 		r.validators = append(r.validators, &validator{

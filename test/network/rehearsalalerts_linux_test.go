@@ -31,9 +31,9 @@ var outageAlerts = []string{
 	"TallystickExplorerBehind",
 }
 
-// startPrometheus monitors all nodes from bank A's host, with the rules in deploy/.
-func (r *rehearsal) startPrometheus() {
-	rules := regexp.MustCompile(`for: \d+m\b`).ReplaceAllStringFunc(r.read("../../deploy/alerts.yml"), func(line string) string {
+// startPrometheus monitors all nodes from bank A's host, with the rules of a source tree.
+func (r *rehearsal) startPrometheus(source string) {
+	rules := regexp.MustCompile(`for: \d+m\b`).ReplaceAllStringFunc(r.read(source+"/deploy/alerts.yml"), func(line string) string {
 		period, err := time.ParseDuration(line[len("for: "):])
 		r.must(err)
 		return fmt.Sprint("for: ", period/alertSpeedup)
@@ -41,7 +41,7 @@ func (r *rehearsal) startPrometheus() {
 	write(r.t, r.file("alerts.yml"), rules)
 	write(r.t, r.file("prometheus.yml"), prometheusConfig)
 	r.writeTargets()
-	r.startService(bankA, "prometheus", "prometheus", "--config.file", r.file("prometheus.yml"),
+	r.prometheus = r.startService(bankA, "prometheus", "prometheus", "--config.file", r.file("prometheus.yml"),
 		"--storage.tsdb.path", r.file("prometheus"), "--web.listen-address", prometheusAddress)
 	r.waitNoAlerts()
 }

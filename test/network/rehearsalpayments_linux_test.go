@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -24,32 +26,60 @@ const (
 	shopAccount // receives one unit for each order
 )
 
+// nearNodes are the nodes of the payers on bank A's host.
+var nearNodes = []string{"http://bank-a:8545", "http://sentry:8545"}
+
+// orderCredit is what an order's payee receives.
+type orderCredit struct {
+	Hash      string
+	To, Asset crypto.Address
+	Amount    uint64 `json:",string"`
+}
+
 // backOfficeEntry is a line of the output of testdata/backoffice.mjs.
 type backOfficeEntry struct {
-	Event       string // "paid", "retry", "deposit" or "webhook"
-	Order, Hash string
-	Began, At   int64 // Unix time in milliseconds; only "paid" has both
+	Event string // "paid", "retry", "deposit" or "webhook"
+	Order string
+	orderCredit
+	Held      uint64 `json:",string"` // the amount that remains in the order's hold
+	Began, At int64  // Unix time in milliseconds; only "paid" has both
+}
+
+// payerSettings tells testdata/backoffice.mjs which key pays, and in which asset.
+func payerSettings(key *crypto.PrivateKey, asset crypto.Address) map[string]any {
+	return map[string]any{"key": fmt.Sprintf("%x", key.Bytes()), "asset": asset}
+}
+
+// startClient runs testdata/backoffice.mjs with the TypeScript package of a source tree, on the host of bank A or the replica.
+func (r *rehearsal) startClient(source string, who int, name string, settings map[string]any) *process {
+	maps.Copy(settings, map[string]any{
+		"source": source, "name": name, "seed": *rehearsalSeed, "nodes": nearNodes,
+		"store": r.file(name + "-store"), "log": filepath.Join(r.logs, name+".log"),
+	})
+	if who == officeReplica {
+		settings["nodes"], settings["apiKey"] = []string{replicaURL}, r.read(r.file("backoffice.key"))
+	}
+	text, err := json.Marshal(settings)
+	r.must(err)
+	return r.startService(who, name, "node", "testdata/backoffice.mjs", string(text))
 }
 
 // startBackOffice starts two payers and the shop's receiver. A tenth of the payments go through the distant replica.
-func (r *rehearsal) startBackOffice() {
-	start := func(who int, name string, settings map[string]any) *process {
-		maps.Copy(settings, map[string]any{
-			"name": name, "seed": *rehearsalSeed, "shop": address(shopAccount), "customers": generatedAccounts, "store": r.file(name + "-store"),
-		})
-		if who == officeReplica {
-			settings["nodes"], settings["apiKey"] = []string{replicaURL}, r.read(r.file("backoffice.key"))
+func (r *rehearsal) startBackOffice(source string) {
+	var settlement wire.Asset
+	r.Read(bankA, &settlement, Ask("ledger_getAsset", Settlement))
+	paying := func(account int, share float64) map[string]any {
+		return map[string]any{
+			"payers": []any{payerSettings(key(account), settlement.Asset)}, "rate": share * *rehearsalRate,
+			"shop": address(shopAccount), "customers": generatedAccounts,
 		}
-		text, err := json.Marshal(settings)
-		r.must(err)
-		return r.startService(who, name, "node", "testdata/backoffice.mjs", string(text))
 	}
-	r.receiver = start(officeReplica, "receiver", map[string]any{"port": webhookPort, "secret": r.read(r.file("shop.secret"))})
+	r.receiver = r.startClient(source, officeReplica, "receiver", map[string]any{
+		"accounts": []any{address(shopAccount)}, "fromHeight": 1, "port": webhookPort, "secret": r.read(r.file("shop.secret")),
+	})
 	r.payers = map[string]*process{
-		"near": start(bankA, "near", map[string]any{
-			"key": fmt.Sprintf("%x", key(nearPayer).Bytes()), "rate": 0.9 * *rehearsalRate, "nodes": []string{"http://bank-a:8545", "http://sentry:8545"},
-		}),
-		"distant": start(officeReplica, "distant", map[string]any{"key": fmt.Sprintf("%x", key(distantPayer).Bytes()), "rate": 0.1 * *rehearsalRate}),
+		"near":    r.startClient(source, bankA, "near", paying(nearPayer, 0.9)),
+		"distant": r.startClient(source, officeReplica, "distant", paying(distantPayer, 0.1)),
 	}
 }
 
@@ -64,20 +94,27 @@ func (r *rehearsal) entries(p *process, event string) (entries []backOfficeEntry
 	return entries
 }
 
-// waitCredited waits until each payer has paid a new order, and the shop and the explorer have seen it.
+// waitCredited waits until each payer has paid a new order, and the payee and the explorer have seen it.
 func (r *rehearsal) waitCredited() {
 	now := time.Now().UnixMilli()
 	for name, payer := range r.payers {
 		paid := r.waitEntry(payer, "paid", "a new order of the "+name+" payer", func(e backOfficeEntry) bool { return e.Began > now })
 		r.waitReceived(paid.Order)
 	}
+	for _, b := range r.banks {
+		paid := r.waitEntry(r.bankPayer, "paid", "a new order to "+b.symbol, func(e backOfficeEntry) bool { return e.Began > now && e.Asset == b.asset })
+		r.waitOrder(r.bankFeed, "deposit", paid.Order)
+	}
 	r.waitIndexed(r.Height())
 }
 
 func (r *rehearsal) waitReceived(order string) {
-	for _, event := range []string{"deposit", "webhook"} {
-		r.waitEntry(r.receiver, event, "order "+order, func(e backOfficeEntry) bool { return e.Order == order })
-	}
+	r.waitOrder(r.receiver, "deposit", order)
+	r.waitOrder(r.receiver, "webhook", order)
+}
+
+func (r *rehearsal) waitOrder(p *process, event, order string) {
+	r.waitEntry(p, event, "order "+order, func(e backOfficeEntry) bool { return e.Order == order })
 }
 
 func (r *rehearsal) waitEntry(p *process, event, subject string, matches func(backOfficeEntry) bool) (found backOfficeEntry) {
@@ -105,7 +142,7 @@ func (r *rehearsal) checkPayments() {
 	}
 	r.WaitCaughtUp(r.nodes()...)
 	r.waitIndexed(r.Height())
-	listed := r.shopHistory()
+	listed := r.listedCredits(address(shopAccount))
 	r.compareOrders("the explorer", listed, paid)
 	r.waitReceived(listed[0].Order)
 	r.compareOrders("the deposits", r.entries(r.receiver, "deposit"), paid)
@@ -122,17 +159,20 @@ func (r *rehearsal) checkPayments() {
 	r.logf("%d orders were paid and credited once", len(paid))
 }
 
-// shopHistory returns the explorer's payments to the shop, newest first.
-func (r *rehearsal) shopHistory() (entries []backOfficeEntry) {
+// listedCredits returns the explorer's payments to an account, newest first.
+func (r *rehearsal) listedCredits(account crypto.Address) (entries []backOfficeEntry) {
 	for cursor := ""; ; {
 		var page struct {
-			Items []struct{ Reference, Hash string }
-			Next  string
+			Items []struct {
+				orderCredit
+				Type, Reference string
+			}
+			Next string
 		}
-		r.askExplorer(fmt.Sprintf("/payments?account=%s&limit=100&cursor=%s", address(shopAccount), url.QueryEscape(cursor)), &page)
+		r.askExplorer(fmt.Sprintf("/payments?account=%s&limit=100&cursor=%s", account, url.QueryEscape(cursor)), &page)
 		for _, item := range page.Items {
-			if item.Hash != "" { // not an opening balance
-				entries = append(entries, backOfficeEntry{Order: item.Reference, Hash: item.Hash})
+			if item.To == account && item.Type != "issue" { // not an opening balance
+				entries = append(entries, backOfficeEntry{Order: item.Reference, orderCredit: item.orderCredit})
 			}
 		}
 		if cursor = page.Next; cursor == "" {
@@ -142,13 +182,13 @@ func (r *rehearsal) shopHistory() (entries []backOfficeEntry) {
 }
 
 func (r *rehearsal) compareOrders(source string, credited, paid []backOfficeEntry) {
-	hashes := map[string][]string{}
+	credits := map[string][]orderCredit{}
 	for _, e := range credited {
-		hashes[e.Order] = append(hashes[e.Order], e.Hash)
+		credits[e.Order] = append(credits[e.Order], e.orderCredit)
 	}
 	for _, e := range paid {
-		if !slices.Equal(hashes[e.Order], []string{e.Hash}) {
-			r.t.Fatalf("order %s was paid by %s, but by %v according to %s", e.Order, e.Hash, hashes[e.Order], source)
+		if !slices.Equal(credits[e.Order], []orderCredit{e.orderCredit}) {
+			r.t.Fatalf("order %s was paid as %v, but as %v according to %s", e.Order, e.orderCredit, credits[e.Order], source)
 		}
 	}
 	if len(credited) != len(paid) {

@@ -86,10 +86,10 @@ func (r *rehearsal) configure(who int, edit func(*config.Config)) {
 	r.omitDefaultSettingsOf(who)
 }
 
-// initNode creates a node's home.
-func (r *rehearsal) initNode(who int) {
-	r.run(who, "init", "--light", "--name", r.name(who), "--address", r.validators[who].p2p,
-		"--rpc-listen", "0.0.0.0:8545", "--rpc-public", "--metrics-listen", "0.0.0.0:9464")
+// initNode creates a node's home, with additional flags for `tally init`.
+func (r *rehearsal) initNode(who int, flags ...string) {
+	r.run(who, append([]string{"init", "--light", "--name", r.name(who), "--address", r.validators[who].p2p,
+		"--rpc-listen", "0.0.0.0:8545", "--metrics-listen", "0.0.0.0:9464"}, flags...)...)
 	r.configure(who, func(c *config.Config) { c.Snapshot.Interval = 2 * time.Minute })
 	write(r.t, r.cardFile(who), r.run(who, "member", "card", "--network-id", lifetimeNetwork))
 }

@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -30,10 +31,12 @@ func (r *rehearsal) install(who int) {
 func (r *rehearsal) upgradeNodes() {
 	for _, who := range r.upgradeOrder {
 		r.logf("upgrading %s", r.name(who))
+		r.install(who)
+		r.correctSettings(who)
 		r.waitVoting(r.members...)
 		r.Stop(who)
-		r.install(who)
 		if who == bankB {
+			r.runOnHost(who, "config", "check", "--home", r.signerHome(who))
 			r.stopService(r.signer)
 			r.startSigner()
 		}
@@ -41,6 +44,27 @@ func (r *rehearsal) upgradeNodes() {
 		r.waitRejoined(who)
 	}
 	delete(r.installed, bankE)
+}
+
+// correctSettings follows the changelog's steps for operators, for settings that the latest release wrote. Only one step
+// applies to this deployment: every node except the replica serves JSON-RPC to other hosts without API keys.
+func (r *rehearsal) correctSettings(who int) {
+	if who != officeReplica {
+		r.tallyOn(r.validators[who].host, r.binary(who), nil, exitConfig, "set rpc.public", "config", "check", "--home", string(r.Home(who)))
+		r.configure(who, func(c *config.Config) { c.RPC.Public = true })
+	}
+	r.run(who, "config", "check")
+}
+
+// upgradeServices follows the last two steps of docs/releases/upgrading.md. The clients keep their stores and cursors.
+func (r *rehearsal) upgradeServices() {
+	r.stopService(r.prometheus)
+	r.startPrometheus(currentSource)
+	for _, payer := range r.payers {
+		r.stopService(payer)
+	}
+	r.stopService(r.receiver)
+	r.startBackOffice(currentSource)
 }
 
 // waitRejoined runs the check that the manual prescribes after starting a node.
@@ -136,13 +160,16 @@ func (r *rehearsal) restoreNode() {
 		r.waitCredited()
 	}
 	r.run(who, "restore", r.backupDir(who, "upgrade"))
+	if !*rehearsalControl {
+		r.correctSettings(who)
+	}
 	r.Start(who)
 	r.waitRejoined(who)
 }
 
 // replaceMember follows "Adding a member" and then "Removing a member" in docs/network/members.md. It restarts no node.
 func (r *rehearsal) replaceMember() {
-	r.initNode(bankE)
+	r.initNode(bankE, "--rpc-public")
 	r.run(bankE, "genesis", "install", "--join", r.genesisFile())
 	r.setPeers(bankE, r.publicNodes()...)
 	dialling := allBut(r.nodes(), bankC)
