@@ -24,12 +24,19 @@ type acceptance struct {
 	Digest string    `json:"digest"`
 	By     string    `json:"by"` // the name of an API key, if keys are required
 	At     time.Time `json:"at"`
+	// Matches has all that the draft repeated at that time. Only the latest acceptance of a repeat has it.
+	Matches matchSet `json:"matches,omitempty"`
 }
 
-// acceptanceOf returns the draft's acceptance of exactly this finding, or nil.
+// acceptanceOf returns the draft's acceptance of this finding, or else of one that had all its matches, or nil.
 func (d draft) acceptanceOf(f finding) *acceptance {
 	for _, a := range d.Accepted {
 		if a.Name == f.Name && a.Digest == f.digest {
+			return &a
+		}
+	}
+	for _, a := range d.Accepted {
+		if f.matches != nil && a.Matches.covers(f.matches) {
 			return &a
 		}
 	}
@@ -63,21 +70,31 @@ func acceptedIn(r *http.Request) []string {
 	return slices.Concat(r.PostForm[AcceptParameter], r.URL.Query()[AcceptParameter])
 }
 
-// admit records the user's acceptances in the draft. It returns a *refusal if a finding stops the step.
+// admit records the user's acceptances in the draft. If a finding stops the step, it records none, and returns a *refusal.
 func (c decision) admit(d *draft, at step) error {
-	var open []finding
+	var accepted, open []finding
 	for _, f := range c.findings {
 		switch {
 		case d.settles(f):
 		case slices.Contains(c.accepted, f.Name) || slices.Contains(c.accepted, f.Token()):
-			others := slices.DeleteFunc(slices.Clone(d.Accepted), func(a acceptance) bool { return a.Name == f.Name })
-			d.Accepted = append(others, acceptance{f.Name, f.digest, c.by, time.Now()})
+			accepted = append(accepted, f)
 		case f.from <= at:
 			open = append(open, f)
 		}
 	}
 	if len(open) > 0 {
 		return &refusal{open: open, all: c.findings}
+	}
+	for _, f := range accepted {
+		a := acceptance{Name: f.Name, Digest: f.digest, By: c.by, At: time.Now()}
+		others := slices.DeleteFunc(slices.Clone(d.Accepted), func(a acceptance) bool { return a.Name == f.Name })
+		if f.matches != nil {
+			a.Matches = matchesIn(c.findings)
+			for i := range others {
+				others[i].Matches = nil
+			}
+		}
+		d.Accepted = append(others, a)
 	}
 	return nil
 }

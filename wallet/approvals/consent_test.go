@@ -201,3 +201,95 @@ func TestPaymentOfAnOpenDraftIsNotASecondMatch(t *testing.T) {
 	f.payOutside(f.file(first)) // the service has not learned the outcome
 	f.sign(second, f.keys[0])
 }
+
+func TestAcceptanceLastsWhenTheStoreDeletesAnOldMatch(t *testing.T) {
+	f := newManualFixture(t)
+	oldest := f.invoice("100", "RENT")
+	f.addPaid(oldest, 60*day)
+	f.addPaid(f.invoice("100", "RENT"), 30*day)
+	rent := f.uploadedAnyway(f.csv("1.00,RENT,", "2.00,A-2,"))
+	f.deleteDraft(pathOf(oldest))
+	f.sign(rent, f.keys[:2]...)
+}
+
+func TestAcceptanceLastsWhenOnlyTheNodeStillHasItsMatch(t *testing.T) {
+	f := newFixture(t)
+	first := f.create("1")
+	f.pay(first)
+	second := f.uploadedAnyway(f.csv("1.00,,", "2.00,A-2,"))
+	f.deleteDraft(first)
+	f.sign(second, f.keys[:2]...)
+}
+
+// The row is first a duplicate, and then only reuses a reference.
+func TestAcceptanceLastsWhenAMatchIsCancelled(t *testing.T) {
+	f := newFixture(t)
+	f.pay(f.uploaded(f.csv("1.50,A-1,"), ""))
+	wrong := f.uploadedAnyway(f.csv("1.00,A-1,", "2.00,A-2,"))
+	f.request("POST", wrong+"/withdraw", "")
+	right := f.uploadedAnyway(f.csv("1.00,A-1,", "3.00,A-3,"))
+	f.sign(f.expect(f.request("POST", wrong+"/cancel", ""), http.StatusSeeOther, "").url, f.keys[:2]...)
+	eventually(t, "the draft has failed", func() bool { return f.stored(f.file(wrong)).Outcome != "" })
+	f.restart()
+	f.sign(right, f.keys[0])
+	f.payOutside(f.invoice("160", "A-1"))
+	f.expect(f.trySign(right, f.keys[1]), http.StatusConflict, "row 1: reused reference")
+}
+
+func TestAcceptanceOfTooManyMatchesCoversOnlyItsFinding(t *testing.T) {
+	var d draft
+	all := finding{Name: duplicates, digest: "all", matches: make(matchSet, (maxAcceptedMatches+1)*matchEntrySize)}
+	check(t, decision{findings: []finding{all}, accepted: []string{duplicates}}.admit(&d, creating))
+	if fewer := (finding{Name: duplicates, matches: all.matches[:matchEntrySize]}); !d.settles(all) || d.settles(fewer) {
+		t.Errorf("the finding is settled: %t; a part of it is: %t", d.settles(all), d.settles(fewer))
+	}
+}
+
+func TestSenderRetriesAfterAFailedDuplicateCheck(t *testing.T) {
+	f := newManualFixture(t)
+	f.payOutside(f.invoice("100", "RENT"))
+	f.addPaid(f.invoice("100", "RENT"), 30*day)
+	rent := f.uploadedAnyway(f.csv("1.00,RENT,", "2.00,A-2,"))
+	f.sign(rent, f.keys[:2]...)
+	f.noHistory.Store(true)
+	if err := f.service.advance(t.Context(), f.stored(f.file(rent))); err == nil || f.submissions.Load() > 0 {
+		t.Fatalf("got %v after %d submissions, want an error and none", err, f.submissions.Load())
+	}
+	f.noHistory.Store(false)
+	check(t, f.service.advance(t.Context(), f.stored(f.file(rent))))
+	f.waitFor(rent, inState("paid"))
+}
+
+func TestOldRowWithoutAReferenceIsListedSinceTheFileWasFirstDrafted(t *testing.T) {
+	f := newManualFixture(t)
+	f.addPaid(f.invoice("200", ""), 21*day)
+	invoice := f.invoice("100", "A-1")
+	f.addPaid(invoice, 20*day)
+	file := f.csv("1.00,A-1,", "2.00,,")
+	f.lacks(f.expect(f.upload(file, ""), http.StatusConflict, "line 2: "), "line 3: ")
+	must(f.service.store.update(f.stored(invoice), func(d *draft) error { d.Created = time.Now().Add(-21*day + time.Minute); return nil }))
+	f.expect(f.upload(file, ""), http.StatusConflict, "line 3: an equal payment")
+}
+
+func TestWagesWithoutReferencesAreToldApartByTheirTexts(t *testing.T) {
+	for _, deleted := range []bool{false, true} {
+		t.Run(fmt.Sprint("deleted=", deleted), func(t *testing.T) {
+			f := newFixture(t)
+			first := f.uploaded(f.csv("1.00,,Week 1"), "")
+			if f.pay(first); deleted {
+				f.deleteDraft(first)
+			}
+			second := f.uploaded(f.csv("1.00,,Week 2"), "")
+			f.expect(f.words(second), http.StatusOK, "possible duplicate: a payment with the same payee and amount")
+			f.pay(second)
+			f.expectMatches(f.upload(f.csv("1.00,,Week 1", "2.00,A-2,"), ""), 1)
+			f.expectMatches(f.upload(f.csv("1.00,,", "2.00,A-2,"), ""), 2)
+		})
+	}
+}
+
+func TestFindingCountsTheSimilarPaymentsOfOneTransaction(t *testing.T) {
+	f := newFixture(t)
+	f.pay(f.uploaded(f.csv("1.00,A-1,", "1.00,A-1,", "1.50,A-1,"), "totals=3.50"))
+	f.expect(f.upload(f.csv("1.00,A-1,"), ""), http.StatusConflict, "one of 3 similar payments")
+}

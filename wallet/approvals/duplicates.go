@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -41,7 +40,7 @@ func (s *Service) compare(ctx context.Context, d draft) (c comparison) {
 	o.Texts, o.Journals = d.Origin.Texts, s.journalsFor(d, drafts)
 	stalled := map[crypto.Hash]bool{}
 	for _, other := range drafts {
-		compared := payrun.Draft{ID: other.ID, Body: &other.File.Body, Texts: other.Origin.Texts}
+		compared := payrun.Draft{ID: other.ID, Body: &other.File.Body, Created: other.Created, Texts: other.Origin.Texts}
 		switch {
 		case other.ID == d.ID:
 		case other.Outcome == wire.OutcomePaid, other.Replaced == samePayment && other.Transaction != nil:
@@ -88,8 +87,7 @@ func findingOf(matches []payrun.Match) string {
 	return reusedReference
 }
 
-// repeatFindings groups the rows that repeat other payments. An acceptance covers exactly the set of each row's matches. It
-// lasts when another draft is paid, unless that draft was stalled: the user then probably expected it never to be paid.
+// repeatFindings groups the rows that repeat other payments.
 func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map[crypto.Hash]bool) (findings []finding) {
 	legs := describe.Outflows(op)
 	for _, f := range []finding{
@@ -107,25 +105,15 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 			lines = append(lines, numbered(describe.RowOfLeg(op, r.Leg), reasons))
 			facts = append(facts, r.Leg, legs[r.Leg]) // a form can be sent again with another row in this position
 			if f.Name != repeatedRows {
-				facts = append(facts, digestOfMatches(r.Matches, stalled))
+				f.matches = f.matches.with(r, stalled)
 			}
 		}
 		if len(lines) > 0 {
-			f.Text, f.digest = firstLines(lines), digestOf(facts...)
+			f.Text, f.digest = firstLines(lines), digestOf(append(facts, string(f.matches))...)
 			findings = append(findings, f)
 		}
 	}
 	return findings
-}
-
-// digestOfMatches ignores the order of the matches, which changes when one is paid.
-func digestOfMatches(matches []payrun.Match, stalled map[crypto.Hash]bool) string {
-	var ids []string
-	for _, m := range matches {
-		ids = append(ids, m.ID.String()+strconv.FormatBool(stalled[m.ID] && !m.Paid))
-	}
-	slices.Sort(ids)
-	return digestOf(strings.Join(ids, " "))
 }
 
 // describeMatches limits the paid and the unpaid matches separately. A recurring payment always matches the previous

@@ -48,9 +48,10 @@ type finding struct {
 	Text    string // what was found; it can have several lines, and can quote a node
 	Consent string // the label of its checkbox
 
-	digest   string // of what was found, so that an acceptance does not cover a later change
-	from     step   // the first step that it stops
-	personal bool   // every request must accept it; otherwise one acceptance lasts for the draft
+	digest   string   // of what was found, so that an acceptance does not cover a later change
+	matches  matchSet // nil unless the rows repeat other payments
+	from     step     // the first step that it stops
+	personal bool     // every request must accept it; otherwise one acceptance lasts for the draft
 }
 
 // Token is the value of the finding's checkbox.

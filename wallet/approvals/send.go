@@ -163,16 +163,11 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 // other, but their attempts are made in turn. A failed attempt invites paying the invoice in another way.
 func (s *Service) repeatsUnaccepted(ctx context.Context, d draft) (bool, error) {
 	compared := s.compare(ctx, d)
-	for _, f := range compared.findings {
-		switch {
-		case d.acceptanceOf(f) != nil:
-		case f.Name == checkFailed: // it is the last finding; the sender tries again
-			return false, compared.unchecked
-		default:
-			return true, nil
-		}
+	open := slices.DeleteFunc(compared.findings, func(f finding) bool { return d.acceptanceOf(f) != nil })
+	if slices.ContainsFunc(open, func(f finding) bool { return f.Name == checkFailed }) {
+		return false, compared.unchecked // the other findings are unreliable, so the sender tries again
 	}
-	return false, nil
+	return len(open) > 0, nil
 }
 
 // underRequest changes a draft if it still has the request of seen, and reports whether it has.

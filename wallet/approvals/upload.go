@@ -30,8 +30,6 @@ import (
 type upload struct {
 	Name  string   `json:"name"`
 	Notes []string `json:"notes,omitempty"` // what the approvers should read before signing
-	// Invoices is a digest of the rows' invoice texts, or empty if they have none.
-	Invoices string `json:"invoices,omitempty"`
 }
 
 // origin is what the duplicate check needs to know about an upload, besides its transaction.
@@ -63,7 +61,8 @@ func (s *Service) journalsFor(d draft, drafts []draft) *payrun.Journals {
 // hasFile reports whether the draft has the payments of a file. Like `tally pay`, it ignores invoice texts that only one
 // of the two has.
 func (d draft) hasFile(file *paymentFile, body ledger.Body) bool {
-	otherInvoices := d.Upload != nil && d.Upload.Invoices != "" && file.Invoices != "" && d.Upload.Invoices != file.Invoices
+	drafted, uploaded := d.Origin.Invoices, file.texts.Invoices
+	otherInvoices := drafted != nil && uploaded != nil && !slices.Equal(drafted, uploaded)
 	return !otherInvoices && d.does(body.Sender, body.Op)
 }
 
@@ -148,7 +147,7 @@ func (p *page) draftUpload(file *paymentFile, body ledger.Body, repeated *draft)
 		body.Nonce = nonce
 		d = newDraft(&txfile.File{Network: p.Node.Network(), Body: body})
 		d.Form = p.Request.Form.Get("form")
-		d.Upload, d.Origin.Texts = &file.upload, file.plan.Texts()
+		d.Upload, d.Origin.Texts = &file.upload, file.texts
 		compared = p.compare(ctx, d)
 	}
 	journaled := false

@@ -76,7 +76,8 @@ func parseUpload(w http.ResponseWriter, r *http.Request) error {
 type paymentFile struct {
 	upload
 	plan      payrun.Plan
-	confirmed bool // the clerk has given its totals
+	texts     payrun.Texts // of the plan
+	confirmed bool         // the clerk has given its totals
 }
 
 // readUpload reads and checks the uploaded file, as `tally pay` does.
@@ -122,21 +123,7 @@ func (p *page) readUpload() (*paymentFile, error) {
 	if problems = append(problems, file.Doubts...); len(problems) > 0 {
 		return nil, p.rejectFile(problems)
 	}
-	return &paymentFile{upload{fmt.Sprintf("%.200s", header.Filename), file.Notes, invoicesOf(file.Rows)}, plan, len(totals) > 0}, nil
-}
-
-// invoicesOf returns a digest of the rows' invoice texts, or "" if they have none.
-func invoicesOf(rows []payfile.Row) string {
-	var invoices []any
-	for i, row := range rows {
-		if row.Invoice != "" {
-			invoices = append(invoices, i, row.Invoice)
-		}
-	}
-	if invoices == nil {
-		return ""
-	}
-	return digestOf(invoices...)
+	return &paymentFile{upload{fmt.Sprintf("%.200s", header.Filename), file.Notes}, plan, plan.Texts(), len(totals) > 0}, nil
 }
 
 // uploadOptions reads the form's fields that correspond to the flags of `tally pay`.

@@ -16,10 +16,11 @@ import (
 
 // Draft is a transaction that the caller of Compare keeps. It can still be paid, unless Paid is set.
 type Draft struct {
-	ID   crypto.Hash // the body hash
-	Body *ledger.Body
-	Paid *crypto.Hash // the transaction that applied it
-	Time time.Time    // when it was paid
+	ID      crypto.Hash // the body hash
+	Body    *ledger.Body
+	Paid    *crypto.Hash // the transaction that applied it
+	Time    time.Time    // when it was paid
+	Created time.Time    // optional
 	Texts
 }
 
@@ -55,8 +56,8 @@ type Resemblance struct {
 	Repeated  bool // it is an earlier leg
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
-	// Matches has every draft and transaction that makes the leg more than a suspect, starting with the closest. A repeated
-	// leg omits those of the earlier leg.
+	// Matches has the drafts and transactions that make the leg more than a suspect, starting with the closest. Of the journals
+	// from before the period, it can have only the latest. A repeated leg omits the matches of the earlier leg.
 	Matches []Match
 }
 
@@ -119,11 +120,22 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		var candidates []*candidate
 		sources := newSourceIndex(p.Plan)
 		for _, s := range searches[i] {
-			journaled, err := s.journaledDrafts(ctx, o.Journals, body)
+			journaled, err := s.journaledDrafts(ctx, o.Journals, body, time.Time{})
 			failure = cmp.Or(failure, err, s.addDrafts(ctx, slices.Concat(drafted[s.Payer], journaled), sources, p.Payer))
 			candidates = append(candidates, s.candidates...)
 		}
-		found = append(found, p.resemblances(candidates, sources)...)
+		from := sources.firstPaid(p.Plan)
+		if !from.IsZero() {
+			for _, s := range searches[i] {
+				journaled, err := s.journaledDrafts(ctx, o.Journals, body, from)
+				failure = cmp.Or(failure, err)
+				identify(journaled, nil)
+				for _, part := range journaled {
+					s.addSource(part, sources, p.Payer)
+				}
+			}
+		}
+		found = append(found, p.resemblances(candidates, sources, from)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	for _, s := range slices.Concat(searches...) { // a limit must not hide a failure, which a retry can overcome
@@ -136,30 +148,52 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 
 // addDrafts adds the payments of drafts to the node's candidates, and both to sources, as if payer had made them.
 func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourceIndex, payer crypto.Address) (failure error) {
-	own := func(c *candidate) *candidate {
-		c.From, c.payer = payer, s.Payer
-		return c
-	}
 	onNode := slices.Clone(s.candidates)
 	byTransaction := identify(parts, onNode)
-	for _, part := range parts {
+	drafted := map[txLeg][]*candidate{}
+	for i, part := range parts {
 		failure = cmp.Or(failure, s.add(ctx, part.origin, map[txLeg]int{}, part.payments))
-		part.old = part.origin.before(s.review.Since)
-		for _, p := range part.payments {
-			if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
-				sources.add(part.source, own(&candidate{p, part.origin}))
+		added := s.addSource(part, sources, payer)
+		if hash := part.origin.hash; hash != nil && byTransaction[*hash] == &parts[i] {
+			for _, c := range added {
+				key := txLeg{*hash, normal(c.Leg)}
+				drafted[key] = append(drafted[key], c)
 			}
 		}
 	}
-	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool { return own(c).undated })
+	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool { return s.attribute(c, payer).undated })
 	for _, c := range onNode {
-		from := source{id: *c.hash, slot: slot{id: *c.hash}}
+		id, key := cmp.Or(c.body, *c.hash), txLeg{*c.hash, normal(c.Leg)}
+		from := source{id: id, slot: slot{id: id}}
 		if part := byTransaction[*c.hash]; part != nil {
 			from, c.draft = part.source, part.origin.draft
 		}
-		sources.add(from, c)
+		if same := drafted[key]; len(same) > 0 { // the sources have this payment, and only the draft has its texts
+			c.message, c.invoice, drafted[key] = same[0].message, same[0].invoice, same[1:]
+		} else {
+			sources.add(from, c)
+		}
 	}
 	return failure
+}
+
+// addSource adds the payments of a draft that can match a row to sources, and returns them.
+func (s *search) addSource(part draftPart, sources sourceIndex, payer crypto.Address) (added []*candidate) {
+	part.old = part.origin.before(s.review.Since)
+	for _, p := range part.payments {
+		if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
+			c := s.attribute(&candidate{p, part.origin}, payer)
+			sources.add(part.source, c)
+			added = append(added, c)
+		}
+	}
+	return added
+}
+
+// attribute changes a payment of the search's account as if payer had made it.
+func (s *search) attribute(c *candidate, payer crypto.Address) *candidate {
+	c.From, c.payer = payer, s.Payer
+	return c
 }
 
 // identify ranks the drafts, and returns the one that stands for each transaction. If the node has a draft's transaction, the
@@ -167,8 +201,8 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourc
 func identify(parts []draftPart, onNode []*candidate) map[crypto.Hash]*draftPart {
 	byBody, byHash := map[crypto.Hash]origin{}, map[crypto.Hash]origin{}
 	for _, c := range onNode {
-		if byHash[*c.hash] = c.origin; c.draft != nil {
-			byBody[*c.draft] = c.origin
+		if byHash[*c.hash] = c.origin; c.body != (crypto.Hash{}) {
+			byBody[c.body] = c.origin
 		}
 	}
 	byTransaction := map[crypto.Hash]*draftPart{}
@@ -272,10 +306,10 @@ func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plan
 	return plans
 }
 
-func (p *payerPlan) resemblances(candidates []*candidate, sources sourceIndex) (found []Resemblance) {
+func (p *payerPlan) resemblances(candidates []*candidate, sources sourceIndex, firstPaid time.Time) (found []Resemblance) {
 	legs := describe.Outflows(p.op)
 	payerOf := func(row int) crypto.Address { return legs[p.legs[row]].From }
-	paired, matches := pair(p.Plan, p.AllRows(), candidates, Stop), sources.matchesOf(p.Plan, payerOf)
+	paired, matches := pair(p.Plan, p.AllRows(), candidates, Stop), sources.matchesOf(p.Plan, firstPaid, payerOf)
 	earlierRows := map[int]int{}
 	for _, repeated := range p.repeatedRows() {
 		earlierRows[repeated.Row] = repeated.Earlier
@@ -359,7 +393,7 @@ func mayResemble(plans []*payerPlan) func(ledger.Leg) bool {
 func draftsByPayer(drafts []Draft, wanted func(ledger.Leg) bool) map[crypto.Address][]draftPart {
 	parts := map[crypto.Address][]draftPart{}
 	for _, d := range drafts {
-		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID}
+		o := origin{validUntil: d.Body.ValidUntil, draft: &d.ID, started: d.Created}
 		if d.Paid != nil {
 			o.hash, o.time = d.Paid, uint64(d.Time.Unix())
 		}

@@ -78,7 +78,7 @@ func TestOnlyTheLegsOfDraftsThatMayResembleARowAreKept(t *testing.T) {
 
 func TestEachLegHasAllItsMatches(t *testing.T) {
 	o := newOffice(t)
-	const open, recent, old, older = 0, time.Minute, 2 * time.Hour, 3 * time.Hour
+	const open, recent, old, older = 0, time.Minute, 2 * time.Hour, 4 * time.Hour
 	type earlier struct {
 		file  string // "MESSAGE-ID|ROW|ROW...", where each row is "REFERENCE:INVOICE-TEXT"
 		age   time.Duration
@@ -96,6 +96,9 @@ func TestEachLegHasAllItsMatches(t *testing.T) {
 		{"m|1:a|1:b", []earlier{{"|1", recent, 1}, {"m|2:b", recent, 2}}, "[[0] [1]]"},
 		{"|1|", []earlier{{"|2|", old, 1}}, "[]"},
 		{"|1|", []earlier{{"|1|", old, 1}, {"|", older, 2}}, "[[0] [0]]"},
+		{"|1|", []earlier{{"|1", old, 1}, {"|", old + time.Minute, 2}}, "[[0] [1]]"},
+		{"|:a", []earlier{{"|:b", recent, 1}, {"|:b|:a", recent, 2}, {"|:b|", open, 3}}, "[[1 2]]"},
+		{"|", []earlier{{"|:b", recent, 1}}, "[[0]]"},
 	} {
 		draftOf := func(file string, nonce ledger.Nonce) Draft {
 			parts := strings.Split(file, "|")

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -40,8 +41,78 @@ func RecordDraft(node Node, dir string, plan Plan, body ledger.Body) error {
 	return r.RecordDraft(body)
 }
 
+// draftJournal is the journal of a draft.
+type draftJournal struct {
+	journalFile
+	id crypto.Hash
+}
+
+// draftSearch reads the journals of drafts, newest first. Like olderSearch, it ends the search for a row at the first match from
+// before the period, which is enough to stop the row. A rent would otherwise have every journal parsed. A draft that has not
+// expired before the period can be a duplicate, so it is compared with every row.
+type draftSearch struct {
+	*search
+	body    *ledger.Body
+	waiting []int                // the rows whose search continues
+	wanted  map[fingerprint]bool // their fingerprints
+	// firstPaid is zero in the first search. The second one is for the rows without a reference, and reads only expired drafts.
+	firstPaid time.Time
+}
+
 // journaledDrafts returns the payer's journaled drafts that resemble the rows of body, and have not failed.
-func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.Body) (parts []draftPart, err error) {
+func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.Body, firstPaid time.Time) (parts []draftPart, err error) {
+	d := &draftSearch{search: s, body: body, firstPaid: firstPaid}
+	d.waitFor(slices.DeleteFunc(s.AllRows(), func(row int) bool { return s.lacksReference(row) == firstPaid.IsZero() }))
+	journals, err := s.draftJournals(j)
+	if err != nil {
+		return nil, err
+	}
+	for _, journal := range journals {
+		if !firstPaid.IsZero() && len(d.waiting) == 0 {
+			break
+		}
+		part, err := d.read(ctx, journal)
+		if err != nil {
+			return parts, err
+		} else if part != nil {
+			parts = append(parts, *part)
+			d.endSearches(part)
+		}
+	}
+	return parts, nil
+}
+
+func (s *draftSearch) waitFor(rows []int) {
+	s.waiting, s.wanted = rows, map[fingerprint]bool{}
+	for _, row := range rows {
+		for _, f := range appendFingerprints(nil, s.leg(row)) {
+			s.wanted[f] = true
+		}
+	}
+}
+
+// endSearches ends the search for the rows that a draft matches, if the draft is from before the period.
+func (s *draftSearch) endSearches(part *draftPart) {
+	if !part.origin.before(s.review.Since) {
+		return
+	}
+	references, equal := referenceIndex{}, map[ledger.Leg]bool{}
+	for _, p := range part.payments {
+		p.Leg = s.assets.canonical(p.Leg)
+		references.add(&candidate{payment: p})
+		equal[searchKey(p.Leg)] = part.origin.countsAsOld(p.Leg, s.firstPaid)
+	}
+	waiting := slices.DeleteFunc(s.waiting, func(index int) bool {
+		row := s.payment(index)
+		return equal[searchKey(row.Leg)] || references.find(row, anyAmount) != nil
+	})
+	if len(waiting) < len(s.waiting) {
+		s.waitFor(waiting)
+	}
+}
+
+// draftJournals returns the payer's journals that j selects, newest first.
+func (s *search) draftJournals(j *Journals) (journals []draftJournal, err error) {
 	if j == nil || s.status == nil { // the search has already failed if it lacks the status
 		return nil, nil
 	}
@@ -49,7 +120,7 @@ func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.
 		dir := journalDir(j.Dir, network, s.Payer)
 		files, err := os.ReadDir(dir)
 		if err != nil && !errors.Is(err, os.ErrNotExist) {
-			return parts, err
+			return nil, err
 		}
 		for _, file := range files {
 			var id crypto.Hash
@@ -59,32 +130,30 @@ func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.
 			}
 			info, err := file.Info()
 			if err != nil {
-				return parts, err
+				return nil, err
 			}
-			if !j.Reads(id, info.ModTime()) {
-				continue
-			}
-			part, err := s.readDraft(ctx, journalFile{info, filepath.Join(dir, file.Name()), network}, id, body)
-			if err != nil {
-				return parts, err
-			} else if part != nil {
-				parts = append(parts, *part)
+			if j.Reads(id, info.ModTime()) {
+				journals = append(journals, draftJournal{journalFile{info, filepath.Join(dir, file.Name()), network}, id})
 			}
 		}
 	}
-	return parts, nil
+	slices.SortFunc(journals, func(a, b draftJournal) int {
+		return cmp.Or(b.ModTime().Compare(a.ModTime()), cmp.Compare(a.path, b.path))
+	})
+	return journals, nil
 }
 
-// readDraft returns the payments of a draft's journal that resemble the rows of body. It returns nil if there are none, or if
-// they cannot be paid as well as body.
-func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash, body *ledger.Body) (*draftPart, error) {
+// read returns the payments of a draft's journal that resemble the rows. It returns nil if there are none, or if they cannot be
+// paid as well as the rows.
+func (s *draftSearch) read(ctx context.Context, file draftJournal) (*draftPart, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	h, err := s.readDraftHeader(file.path)
+	h, err := s.readHeader(file.path)
 	if h == nil {
 		return nil, err
 	}
+	id, body := file.id, s.body
 	part := &draftPart{source: source{id: id, slot: slotOf(h.Draft)}, origin: origin{validUntil: h.Draft.ValidUntil}}
 	if s.isEarlier(file.network) {
 		part.slot, part.origin.network = slot{id: id}, file.network.ID
@@ -94,7 +163,7 @@ func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash
 	}
 	expired := s.expiredBeforePeriod(h.Draft.ValidUntil)
 	part.payments = slices.DeleteFunc(h.payments(nil, legsOf(h.Draft)...), func(p payment) bool {
-		return !s.canMatch(s.assets.canonical(p.Leg), expired)
+		return !s.canMatch(s.assets.canonical(p.Leg), expired) || expired && !s.wantsAny(appendFingerprints(nil, p.Leg))
 	})
 	if len(part.payments) == 0 || part.slot == slotOf(body) {
 		return nil, nil
@@ -105,7 +174,7 @@ func (s *search) readDraft(ctx context.Context, file journalFile, id crypto.Hash
 	case err == nil && o.Outcome == wire.OutcomeFailed:
 		return nil, nil
 	case err == nil && o.Outcome == wire.OutcomePaid:
-		part.origin = origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime}
+		part.origin = origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, started: h.Started}
 	case expired:
 		part.origin = origin{undated: true, started: h.Started}
 	case err == nil && o.Reason == wire.ReasonOpen && h.Draft.Sender == body.Sender:
@@ -118,20 +187,29 @@ func (s *search) expiredBeforePeriod(validUntil ledger.UnixTime) bool {
 	return validUntil != 0 && int64(validUntil) < s.review.Since.Unix()
 }
 
-// readDraftHeader returns nil if the draft has expired before the period, and the cache shows that it can match no row. The
-// journals of many years would otherwise use up the time of a check. The cache has the expiry, and then the fingerprints.
-func (s *search) readDraftHeader(path string) (*header, error) {
+func (s *draftSearch) wantsAny(list []fingerprint) bool {
+	return slices.ContainsFunc(list, func(f fingerprint) bool { return s.wanted[f] })
+}
+
+// skips reports whether a draft with the given expiry and fingerprints is irrelevant to the search.
+func (s *draftSearch) skips(validUntil ledger.UnixTime, fingerprints []fingerprint) bool {
+	if !s.expiredBeforePeriod(validUntil) {
+		return !s.firstPaid.IsZero()
+	}
+	return int64(validUntil) < s.firstPaid.Unix() || !s.wantsAny(fingerprints)
+}
+
+// readHeader returns nil if the search skips the draft. It then parses the journal only to fill the cache, because the journals
+// of many years would use up the time of a check. The cache has the expiry, and then the fingerprints.
+func (s *draftSearch) readHeader(path string) (*header, error) {
 	cache := newJournalCache(filepath.Dir(path), draftSuffix)
 	key, err := cache.key(path)
 	if err != nil {
 		return nil, err
 	}
 	list, cached := cache.load(key)
-	if cached && s.expiredBeforePeriod(ledger.UnixTime(binary.BigEndian.Uint64(list[0][:]))) {
-		wanted := s.fingerprints()
-		if !slices.ContainsFunc(list[1:], func(f fingerprint) bool { return wanted[f] }) {
-			return nil, nil
-		}
+	if cached && s.skips(ledger.UnixTime(binary.BigEndian.Uint64(list[0][:])), list[1:]) {
+		return nil, nil
 	}
 	h, err := readJournalHeader(path)
 	if err != nil {
@@ -141,7 +219,10 @@ func (s *search) readDraftHeader(path string) (*header, error) {
 	}
 	if !cached {
 		expiry := fingerprint(binary.BigEndian.AppendUint64(nil, uint64(h.Draft.ValidUntil)))
-		cache.store(key, appendFingerprints([]fingerprint{expiry}, legsOf(h.Draft)...))
+		list = appendFingerprints([]fingerprint{expiry}, legsOf(h.Draft)...)
+		if cache.store(key, list); s.skips(h.Draft.ValidUntil, list[1:]) {
+			return nil, nil
+		}
 	}
 	return h, nil
 }

@@ -354,7 +354,8 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 			if found == nil || s.knownBodies[found.BodyHash] { // nil if the node has dropped it since
 				continue
 			}
-			if err := s.addFromNode(ctx, origin{hash: &item.Hash, validUntil: found.Tx.ValidUntil}, legsOf(&found.Tx)); err != nil {
+			o := origin{hash: &item.Hash, body: found.BodyHash, validUntil: found.Tx.ValidUntil}
+			if err := s.addFromNode(ctx, o, legsOf(&found.Tx)); err != nil {
 				return err
 			}
 		}
@@ -418,7 +419,7 @@ func (s *search) readPages(ctx context.Context, read func(wire.Page) (*wire.Hist
 			if item.Receipt == nil || s.compared != nil && *s.compared == item.Receipt.BodyHash {
 				continue
 			}
-			o := origin{hash: item.Hash, time: item.BlockTime}
+			o := origin{hash: item.Hash, body: item.Receipt.BodyHash, time: item.BlockTime}
 			if s.knownBodies[item.Receipt.BodyHash] {
 				o.draft = &item.Receipt.BodyHash
 			}

@@ -46,6 +46,7 @@ func (p payment) withoutAmount() ledger.Leg {
 // origin describes the transaction of an earlier payment.
 type origin struct {
 	hash       *crypto.Hash // nil for a draft
+	body       crypto.Hash  // the body hash of a transaction on the node; zero if a bound API key cannot read it
 	time       uint64       // the block time; 0 if the payment is pending
 	validUntil ledger.UnixTime
 	network    string         // the ID of the earlier network on which the payment was signed; empty for the node's network
@@ -54,7 +55,7 @@ type origin struct {
 	nonce      *ledger.Nonce  // of a journaled draft that the sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
-	started    time.Time      // of the journal in which a payment from before the period was found
+	started    time.Time      // of the journal or draft in which a payment from before the period was found
 }
 
 func (o origin) pending() bool { return o.time == 0 }

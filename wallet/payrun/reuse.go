@@ -153,7 +153,7 @@ func firstPaid(matches map[int]match) (first time.Time) {
 			continue
 		}
 		at := m.started
-		if paid := time.Unix(int64(m.time), 0); !m.pending() && paid.Before(at) { // that run skipped an earlier payment
+		if paid := time.Unix(int64(m.time), 0); !m.pending() && (at.IsZero() || paid.Before(at)) { // a run can skip an earlier payment
 			at = paid
 		}
 		if at = at.Add(-time.Hour); first.IsZero() || at.Before(first) {

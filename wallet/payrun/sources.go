@@ -3,7 +3,7 @@ package payrun
 import (
 	"bytes"
 	"cmp"
-	"math"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,21 +17,29 @@ import (
 // Match is a draft or a transaction that a leg may repeat. Drafts that share a nonce are one match, because only one of them
 // can be paid.
 type Match struct {
-	// ID is the ID of the draft, even after it is paid, or else the hash of the transaction.
+	// ID is the body hash, which is also the ID of a draft. It is the transaction's hash if a bound API key cannot read the body.
 	ID    crypto.Hash
 	Draft *crypto.Hash // nil unless the match is in CompareOptions.Drafts
 	Hash  *crypto.Hash // of the transaction; nil if there is none
 	Paid  bool         // otherwise the outcome is unknown
+	Old   bool         // it was paid, if at all, before the period
 	// LostNonce is the nonce of a draft of the same sender that can still be paid, and that only a journal has. Otherwise it is nil.
 	LostNonce *ledger.Nonce
 
 	match match
+	count int // of its payments that resemble the leg
 	row   *payment
 	from  crypto.Address // the account that pays the leg
 }
 
 // Reason describes the match.
-func (m Match) Reason() string { return reasonFor(m.match, *m.row, m.from) }
+func (m Match) Reason() string {
+	reason := reasonFor(m.match, *m.row, m.from)
+	if m.count > 1 {
+		reason += fmt.Sprintf(" (one of %d similar payments in one transaction)", m.count)
+	}
+	return reason
+}
 
 func reasonFor(m match, row payment, from crypto.Address) string {
 	if m.payer != from {
@@ -44,7 +52,8 @@ func reasonFor(m match, row payment, from crypto.Address) string {
 type rule int
 
 const (
-	byEverything rule = iota // the payee, asset, amount, reference and invoice text
+	byEverything        rule = iota // the payee, asset, amount, reference and invoice text
+	byAmountWithoutText             // for a row without a reference: the payments that no invoice text can tell from it
 	byAmountAndReference
 	byInvoiceText // and by message ID, payee, asset and amount
 	byReference   // and by payee and asset
@@ -73,6 +82,12 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 	if p.invoice != "" {
 		add(byEverything, p.Amount, p.invoice)
 	}
+	if !hasReference(p.Leg) {
+		key := ruleKey{rule: byAmountWithoutText, referenceKey: referenceKey{leg: p.withReference("")}}
+		if equal = append(equal, key); !p.isNamedByText() {
+			own = append(own, key)
+		}
+	}
 	add(byAmountAndReference, p.Amount, "")
 	if p.message != "" && p.invoice != "" {
 		key := ruleKey{byInvoiceText, referenceKey{leg: p.withReference("")}, p.message, p.invoice}
@@ -90,6 +105,9 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 	return own, equal
 }
 
+// isNamedByText reports whether only its invoice text distinguishes a payment from equal ones.
+func (p payment) isNamedByText() bool { return p.Reference == "" && p.invoice != "" }
+
 // source is the draft or transaction of some payments.
 type source struct {
 	id     crypto.Hash // see Match.ID
@@ -106,15 +124,20 @@ type slot struct {
 	id     crypto.Hash
 }
 
-// sourceIndex has, for each key of some rows, the first payment of each source with that key.
-type sourceIndex map[ruleKey]map[source]*candidate
+// sourceIndex has, for each key of some rows, the payments of each source with that key.
+type sourceIndex map[ruleKey]map[source]keyedPayments
+
+type keyedPayments struct {
+	first *candidate
+	count int
+}
 
 func newSourceIndex(p Plan) sourceIndex {
 	x := sourceIndex{}
 	for row := range p.Rows {
 		_, keys := ruleKeys(p.payment(row))
 		for _, key := range keys {
-			x[key] = map[source]*candidate{}
+			x[key] = map[source]keyedPayments{}
 		}
 	}
 	return x
@@ -123,55 +146,75 @@ func newSourceIndex(p Plan) sourceIndex {
 func (x sourceIndex) add(s source, c *candidate) {
 	keys, _ := ruleKeys(c.payment)
 	for _, key := range keys {
-		if sources := x[key]; sources != nil && sources[s] == nil {
-			sources[s] = c
+		if sources := x[key]; sources != nil {
+			sources[s] = keyedPayments{cmp.Or(sources[s].first, c), sources[s].count + 1}
 		}
 	}
 }
 
-// matchesOf returns all the matches of each row. The closest come first, and then the latest.
-func (x sourceIndex) matchesOf(p Plan, payerOf func(row int) crypto.Address) [][]Match {
-	all := make([][]Match, len(p.Rows))
-	// A row without a reference is usually a wage. It repeats an old payment only if other rows show that the file was paid by then.
-	firstPaid := int64(math.MaxInt64)
+// firstPaid applies the function firstPaid to each row's latest equal payment from before the period. A row without a reference
+// is usually a wage, so it repeats an old payment only if the other rows show that the file was paid by then.
+func (x sourceIndex) firstPaid(p Plan) time.Time {
+	latest := map[int]match{}
 	for row := range p.Rows {
 		if p.lacksReference(row) {
 			continue
 		}
-		all[row] = x.matches(p.payment(row), payerOf(row), math.MinInt64)
-		if len(all[row]) > 0 && all[row][0].match.evidence == beforePeriod {
-			firstPaid = min(firstPaid, all[row][0].match.unixTime())
+		_, keys := ruleKeys(p.payment(row))
+		for _, key := range keys {
+			for s, payments := range x[key] {
+				other, exists := latest[row]
+				if s.old && key.rule == byAmountAndReference && (!exists || isLater(payments.first.origin, other.origin)) {
+					latest[row] = match{candidate: payments.first, evidence: beforePeriod}
+				}
+			}
 		}
 	}
+	return firstPaid(latest)
+}
+
+func isLater(a, b origin) bool {
+	return cmp.Or(cmp.Compare(a.unixTime(), b.unixTime()), a.started.Compare(b.started)) > 0
+}
+
+// matchesOf returns all the matches of each row. The closest come first, and then the latest.
+func (x sourceIndex) matchesOf(p Plan, firstPaid time.Time, payerOf func(row int) crypto.Address) [][]Match {
+	all := make([][]Match, len(p.Rows))
 	for row := range p.Rows {
-		if p.lacksReference(row) {
-			all[row] = x.matches(p.payment(row), payerOf(row), firstPaid)
-		}
+		all[row] = x.matches(p.payment(row), payerOf(row), firstPaid)
 	}
 	return all
 }
 
-// matches returns the matches of a row. It ignores the payments from before both the period and the Unix time since.
-func (x sourceIndex) matches(row payment, from crypto.Address, since int64) (matches []Match) {
+// countsAsOld reports whether a payment from before the period can match a row, given the result of firstPaid.
+func (o origin) countsAsOld(row ledger.Leg, firstPaid time.Time) bool {
+	return hasReference(row) || !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
+}
+
+// matches returns the matches of a row.
+func (x sourceIndex) matches(row payment, from crypto.Address, firstPaid time.Time) (matches []Match) {
 	type found struct {
 		source
 		match
+		count int
 	}
 	bySlot := map[slot]found{}
 	_, keys := ruleKeys(row)
 	for _, key := range keys {
-		for s, c := range x[key] {
-			m, applies := key.rule.match(row, c, s.old)
-			if !applies || s.old && c.unixTime() < since {
+		for s, payments := range x[key] {
+			m, applies := key.rule.match(row, payments.first, s.old)
+			if !applies || s.old && !m.countsAsOld(row.Leg, firstPaid) {
 				continue
 			}
 			if other, exists := bySlot[s.slot]; !exists || s.rank < other.rank {
-				bySlot[s.slot] = found{s, m}
+				bySlot[s.slot] = found{s, m, payments.count}
+			} else if s == other.source && payments.count > other.count {
+				bySlot[s.slot] = found{s, other.match, payments.count}
 			}
 		}
 	}
 	for _, f := range bySlot {
-		m := Match{ID: f.id, Hash: f.hash, Paid: !f.pending(), LostNonce: f.nonce, match: f.match, row: &row, from: from}
+		m := Match{ID: f.id, Hash: f.hash, Paid: !f.pending(), Old: f.old, LostNonce: f.nonce, match: f.match, count: f.count, row: &row, from: from}
 		if f.listed {
 			m.Draft = f.draft
 		}
@@ -194,8 +237,8 @@ func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool)
 		return match{candidate: c, evidence: otherAmount, reused: true}, true
 	case old:
 		return match{candidate: c, evidence: beforePeriod, reused: true}, true
-	case c.Reference != "" && c.invoice != "" && row.invoice != "" && c.invoice != row.invoice:
-		return match{candidate: c, evidence: otherInvoice}, true
+	case c.invoice != "" && row.invoice != "" && c.invoice != row.invoice:
+		return match{candidate: c, evidence: otherInvoice}, !c.isNamedByText()
 	}
 	return match{candidate: c, evidence: sameReference}, true
 }
