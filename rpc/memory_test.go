@@ -437,15 +437,21 @@ func (m *memory) HeightSince(since ledger.UnixTime) (first ledger.Height, _ erro
 	return first, m.fail
 }
 
-func (m *memory) DebitEvents(_ crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error) {
-	d, err := m.ResultsAt(at)
-	if err != nil {
-		return sender, nil, err
+func (m *memory) ScanDebits(_ crypto.Address, places []ledger.Place, visit native.DebitVisitor) error {
+	for _, at := range places {
+		d, err := m.ResultsAt(at)
+		if err != nil {
+			return err
+		}
+		var events []ledger.Event
+		for _, e := range d.Receipts[0].Events {
+			events = append(events, e.Event)
+		}
+		if !visit(at, d.Receipts[0].Sender, events) {
+			break
+		}
 	}
-	for _, e := range d.Receipts[0].Events {
-		events = append(events, e.Event)
-	}
-	return d.Receipts[0].Sender, events, nil
+	return nil
 }
 
 // FindPayment finds nothing, because these tests send no payments with an idempotency key.

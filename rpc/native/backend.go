@@ -113,6 +113,9 @@ type Peers interface {
 	MissingPeers(connected []wire.Peer) []wire.MissingPeer
 }
 
+// DebitVisitor receives a transaction's position, sender and events. The events are valid only during the call.
+type DebitVisitor func(at ledger.Place, sender crypto.Address, events []ledger.Event) (more bool)
+
 // Backend is the interface to the node that the native methods need.
 type Backend interface {
 	Chain
@@ -125,9 +128,9 @@ type Backend interface {
 	// HeightSince returns the first height whose block time is at least since, which is Height+1 if there is none. It
 	// returns 1 if that block may have been pruned.
 	HeightSince(since ledger.UnixTime) (ledger.Height, error)
-	// DebitEvents returns the sender and events of the transaction at a position that Places has listed. It may return no
-	// events if another account sent it, and it has no leg from this one.
-	DebitEvents(account crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error)
+	// ScanDebits visits the transactions at positions that Places has listed, until visit returns false. It may pass no
+	// events if another account sent the transaction, and it has no leg from this one.
+	ScanDebits(account crypto.Address, places []ledger.Place, visit DebitVisitor) error
 	// HoldHistory implements ledger.HoldHistory as the mempool does. Pruned or unreadable history counts as empty.
 	HoldHistory(addresses []crypto.Address) int
 	// Admit offers the results of ledger.Decode to the mempool, and returns once it is accepted or rejected. Verdict.Code

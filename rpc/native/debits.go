@@ -1,8 +1,10 @@
 package native
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/jsonfile"
@@ -156,44 +158,55 @@ func (a *API) debitPage(b *apikey.Binding, state ledger.Reader, f debitFilter, q
 	if err != nil {
 		return nil, err
 	}
-	page, examined := newHistoryPage(limit), 0
-	page.more = partly || cutShort
-	for i, at := range places {
-		if i == span || page.full() || examined >= maxDebitEvents {
-			page.more = true
-			break
-		}
-		page.last = historyCursor{place: at}
-		cost, err := a.addDebit(page, b, state, f, at)
-		if err != nil {
-			return nil, err
-		}
-		examined += cost
+	page := newHistoryPage(limit)
+	page.more = partly || cutShort || len(places) > span
+	if places = places[:min(len(places), span)]; len(places) > 0 {
+		page.last = historyCursor{place: places[len(places)-1]}
+	}
+	places = slices.DeleteFunc(places, func(at ledger.Place) bool { return at.Index == ledger.OwnEvents })
+	if err := a.addDebits(page, b, state, f, places); err != nil {
+		return nil, err
 	}
 	return page.json(), nil
 }
 
-// addDebit adds the transaction at a position to the page if it matches, and returns the number of examined events.
-func (a *API) addDebit(page *historyPage, b *apikey.Binding, state ledger.Reader, f debitFilter, at ledger.Place) (examined int, err error) {
-	if at.Index == ledger.OwnEvents {
-		return 0, nil
-	}
-	sender, events, err := a.node.DebitEvents(f.account, at)
-	if err != nil || len(events) == 0 {
-		return unreadEvents, err
-	}
-	// Only visible events count, or the end of a page would reveal the size of other customers' transactions.
-	for i := range events {
-		if visible.Any(b, sender) || visible.Event(b, &events[i]) {
-			examined++
+// addDebits adds the matching transactions to a page. If it stops early, it ends the page at the last one that it has examined.
+func (a *API) addDebits(page *historyPage, b *apikey.Binding, state ledger.Reader, f debitFilter, places []ledger.Place) (err error) {
+	end, examined, remaining := page.last, 0, len(places)
+	failure := a.node.ScanDebits(f.account, places, func(at ledger.Place, sender crypto.Address, events []ledger.Event) bool {
+		var matches bool
+		if matches, err = f.matches(state, f.legsIn(events)); matches {
+			err = a.addReceiptAt(page, b, at)
 		}
-	}
-	if matches, err := f.matches(state, f.legsIn(events)); err != nil || !matches {
-		return examined, err
-	}
+		examined, remaining = examined+debitCost(b, sender, events), remaining-1
+		if remaining > 0 && (page.full() || examined >= maxDebitEvents) {
+			end, page.more = historyCursor{place: at}, true
+			return false
+		}
+		return err == nil
+	})
+	page.last = end
+	return cmp.Or(failure, err)
+}
+
+func (a *API) addReceiptAt(page *historyPage, b *apikey.Binding, at ledger.Place) error {
 	done, err := a.indexedResults(at)
 	if err != nil {
-		return 0, err
+		return err
 	}
-	return examined, page.addReceipt(b, at, done)
+	return page.addReceipt(b, at, done)
+}
+
+// debitCost returns how much a transaction counts towards maxDebitEvents. Only visible events count, or the end of a page
+// would reveal the size of other customers' transactions.
+func debitCost(b *apikey.Binding, sender crypto.Address, events []ledger.Event) (cost int) {
+	if len(events) == 0 {
+		return unreadEvents
+	}
+	for i := range events {
+		if visible.Any(b, sender) || visible.Event(b, &events[i]) {
+			cost++
+		}
+	}
+	return cost
 }

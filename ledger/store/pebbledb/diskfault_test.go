@@ -196,6 +196,15 @@ func (w twin) compareLookups(t *testing.T, what string, db *DB) (failures error)
 		}
 		failures = errors.Join(failures, err1, err2)
 	}
+	for _, step := range []int{1, 3} {
+		key := func(i int) []byte { return twinKey(twinKeys - 1 - i*step) }
+		failures = errors.Join(failures, db.GetEach(twinKeys/step, key, func(i int, value []byte) bool {
+			if want := w[string(key(i))]; string(value) != want {
+				t.Fatalf("%s: GetEach gives %q for %s, want %q", what, value, key(i), want)
+			}
+			return true
+		}))
+	}
 	return failures
 }
 

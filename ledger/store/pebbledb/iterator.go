@@ -43,6 +43,30 @@ func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
 	return found, d.failure.checkRead(err)
 }
 
+// GetEach visits the values of n keys in the given order, until visit returns false. A value is nil if its key is absent,
+// and is valid only during its visit. For neighbouring keys in descending order, GetEach is several times as fast as Get.
+func (d *DB) GetEach(n int, key func(i int) []byte, visit func(i int, value []byte) bool) error {
+	it, err := engine(d).NewIter(nil)
+	if err != nil {
+		return err
+	}
+	for i := range n {
+		wanted := key(i)
+		found := it.Valid() && it.Prev() && bytes.Equal(it.Key(), wanted)
+		if !found && it.Error() == nil { // a seek would clear the error
+			found = it.SeekLT(append(slices.Clip(wanted), 0)) && bytes.Equal(it.Key(), wanted)
+		}
+		var value []byte
+		if found {
+			value, err = it.ValueAndErr()
+		}
+		if err = cmp.Or(err, it.Error()); err != nil || !visit(i, value) {
+			break
+		}
+	}
+	return d.failure.checkRead(cmp.Or(err, it.Close()))
+}
+
 func newIterator(d *DB, start, end []byte, first, next func(*pebble.Iterator) bool) (dbm.Iterator, error) {
 	if start != nil && len(start) == 0 || end != nil && len(end) == 0 {
 		return nil, errKeyEmpty

@@ -34,9 +34,13 @@ func (b *Backend) HeightSince(since ledger.UnixTime) (ledger.Height, error) {
 	return b.Index.HeightSince(since)
 }
 
-func (b *Backend) DebitEvents(account crypto.Address, at ledger.Place) (crypto.Address, []ledger.Event, error) {
-	sender, events, err := b.Index.DebitEvents(account, at)
-	return sender, events, cmp.Or(b.checkRetained(at.Height), err)
+func (b *Backend) ScanDebits(account crypto.Address, places []ledger.Place, visit native.DebitVisitor) error {
+	var gone error
+	err := b.Index.ScanDebits(account, places, func(at ledger.Place, sender crypto.Address, events []ledger.Event) bool {
+		gone = b.checkRetained(at.Height)
+		return gone == nil && visit(at, sender, events)
+	})
+	return cmp.Or(err, gone)
 }
 
 func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {

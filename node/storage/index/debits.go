@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/ledger/store/pebbledb"
 )
 
 // appendDebitKeys appends a key for each leg from an account other than the sender. That account has co-signed or
@@ -47,26 +49,37 @@ func (x *Index) DebitPlaces(q Query) (places []ledger.Place, err error) {
 // largeReceiptBytes is the size above which decoding a receipt costs more than looking for its debit keys.
 const largeReceiptBytes = 4 << 10
 
-// DebitEvents returns the sender and events of the transaction at an indexed position. It omits the events of a stranger's
-// large transaction that has not debited the account, which a search of a payee's history can meet. A missing receipt is
-// an error unless its block is pruned, so the caller must check Base afterwards.
-func (x *Index) DebitEvents(account crypto.Address, at ledger.Place) (sender crypto.Address, events []ledger.Event, err error) {
+// ScanDebits visits the sender and events of the transactions at some indexed positions, until visit returns false. The
+// events are valid only during their visit. It omits those of a stranger's large transaction that has not debited the
+// account, which a search of a payee's history can meet. A missing receipt is an error unless its block is pruned, so
+// the caller must check Base afterwards.
+func (x *Index) ScanDebits(account crypto.Address, places []ledger.Place, visit func(ledger.Place, crypto.Address, []ledger.Event) bool) (err error) {
 	defer x.watch(&err)
-	raw, err := x.db.Get(key(spaceReceipt, placeBytes(at)))
-	if err != nil || at.Height <= x.Base() {
-		return sender, nil, err
-	}
 	var r Receipt
-	if head := r.decodeHead(raw); head.err == nil && r.Sender != account && len(raw) > largeReceiptBytes && x.backfilled.Load() {
+	receiptKey := func(i int) []byte { return key(spaceReceipt, placeBytes(places[i])) }
+	failure := x.db.(*pebbledb.DB).GetEach(len(places), receiptKey, func(i int, raw []byte) bool {
+		at := places[i]
+		if raw == nil && at.Height <= x.Base() {
+			return visit(at, crypto.Address{}, nil)
+		}
+		if err = x.decodeDebit(&r, account, at, raw); err != nil {
+			err = fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
+		}
+		return err == nil && visit(at, r.Sender, r.Events)
+	})
+	return cmp.Or(failure, err)
+}
+
+// decodeDebit decodes a receipt for ScanDebits.
+func (x *Index) decodeDebit(r *Receipt, account crypto.Address, at ledger.Place, raw []byte) error {
+	if len(raw) > largeReceiptBytes && x.backfilled.Load() && r.decodeHead(raw).err == nil && r.Sender != account {
 		debited, err := x.otherSendersPlaces(Query{Account: &account, Asset: &crypto.Address{}, From: at, To: at, Limit: 1})
 		if len(debited) == 0 {
-			return r.Sender, nil, err
+			r.Events = r.Events[:0]
+			return err
 		}
 	}
-	if err := r.decode(raw); err != nil {
-		return r.Sender, nil, fmt.Errorf("receipt %d/%d: %w", at.Height, at.Index, err)
-	}
-	return r.Sender, r.Events, nil
+	return r.decode(raw)
 }
 
 // otherSendersPlaces returns, in no order, up to q.Limit positions for each asset at which another sender debited it.

@@ -39,13 +39,19 @@ func TestLargeReceiptsAreDecodedOnlyForTheAccountsThatPaid(t *testing.T) {
 	x := indexOf(t, t.TempDir(), c, b)
 	defer x.Close()
 	sent := b.Results[0].Events[0]
-	for i, account := range []crypto.Address{sent.From, collected.From, sent.To} {
-		_, events, err := x.DebitEvents(account, ledger.Place{Height: 1})
-		if want := []int{201, 201, 0}[i]; len(events) != want || err != nil {
-			t.Errorf("account %d: got %d events, %v; want %d", i, len(events), err, want)
+	count := func(account crypto.Address, places ...ledger.Place) (counts []int, err error) {
+		err = x.ScanDebits(account, places, func(_ ledger.Place, _ crypto.Address, events []ledger.Event) bool {
+			counts = append(counts, len(events))
+			return true
+		})
+		return counts, err
+	}
+	for account, want := range map[crypto.Address][]int{sent.From: {1, 201}, collected.From: {1, 201}, sent.To: {1, 0}} {
+		if got, err := count(account, ledger.Place{Height: 1, Index: 1}, ledger.Place{Height: 1}); !slices.Equal(got, want) || err != nil {
+			t.Errorf("%s: got %v events, %v; want %v", account, got, err, want)
 		}
 	}
-	if _, _, err := x.DebitEvents(sent.From, ledger.Place{Height: 1, Index: 2}); err == nil {
+	if _, err := count(sent.From, ledger.Place{Height: 1, Index: 2}); err == nil {
 		t.Error("a missing receipt looks like one without debits")
 	}
 }
