@@ -314,3 +314,10 @@ func TestEachKeyCanHaveOnlyAFewUploadsInMemory(t *testing.T) {
 	colleague := apikey.NewContext(t.Context(), &apikey.Key{Name: "colleague", Scopes: apikey.All})
 	f.expect(post(colleague, strings.NewReader(body)), http.StatusSeeOther, "")
 }
+
+func TestFileOfAWithdrawnDraftIsOfferedAsItsReplacement(t *testing.T) {
+	f := newFixture(t)
+	first := f.uploaded(f.csv("1.00,A-1,"), "")
+	f.request("POST", first+"/withdraw", "")
+	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "To pay the file once"), "as a repeat")
+}

@@ -92,6 +92,7 @@ func TestEachLegHasAllItsMatches(t *testing.T) {
 		{"m|1:a", []earlier{{"m|2:a", open, 1}, {"n|1:b", recent, 2}, {"|1", recent, 3}, {"|1", old, 4}, {"m|3:a", old, 5}}, "[[2 1 0 3]]"},
 		{"|1", []earlier{{"|1", open, 1}, {"|1", open, 1}}, "[[0]]"},
 		{"|1", []earlier{{"|1", open, 1}, {"|1", recent, 1}}, "[[1]]"},
+		{"|£ódŸ-1", []earlier{{"|Łódź-1", recent, 1}}, "[[0]]"},
 		{"|Łódź-1", []earlier{{"|£ódŸ-1", recent, 1}, {"|£ódŸ-1", old, 2}}, "[[0]]"},
 		{"m|1:a|1:b", []earlier{{"|1", recent, 1}, {"m|2:b", recent, 2}}, "[[0] [1]]"},
 		{"|1|", []earlier{{"|2|", old, 1}}, "[]"},

@@ -3,42 +3,58 @@ package payrun
 import (
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// matchGarbled marks the rows that repeat a payment whose reference was read as Windows-1252 by mistake, as Łódź-1 repeats
-// £ódŸ-1. Such references differ only outside ASCII. That is no proof, so the row stops the run and is never skipped.
+// A reference that is read as Windows-1252 by mistake changes only outside ASCII: Łódź-1 becomes £ódŸ-1, and Müller in UTF-8
+// becomes MÃ¼ller. Either the row or the earlier payment can be the garbled one.
+
+// matchGarbled marks the rows that repeat a payment in that way. That is no proof, so the row stops the run and is never skipped.
 func matchGarbled(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
 	index := map[ledger.Leg]*candidate{}
 	for _, c := range candidates {
-		if key := masked(c.Leg); key != c.Leg && canBeGarbled(c.Reference) {
+		own, _ := garbledKeys(c.Leg)
+		for _, key := range own {
 			index[key] = c
 		}
 	}
 	for _, i := range undecided(rows, matches) {
 		row := plan.payment(i).Leg
-		if c := index[masked(row)]; c != nil && c.Reference != row.Reference {
-			matches[i] = match{candidate: c, evidence: sameAmount, reused: true}
+		_, equal := garbledKeys(row)
+		for _, key := range equal {
+			if c := index[key]; c != nil && c.Reference != row.Reference {
+				matches[i] = match{candidate: c, evidence: sameAmount, reused: true}
+			}
 		}
 	}
 }
 
-// canBeGarbled reports whether Windows-1252 has every character of a reference.
-func canBeGarbled(reference string) bool {
-	return !strings.ContainsFunc(reference, func(r rune) bool {
-		_, ok := charmap.Windows1252.EncodeRune(r)
-		return !ok
-	})
+// garbledKeys returns the keys under which to store a leg, and those under which the legs are stored that can differ from it
+// by a wrong encoding. Windows-1252 must have every character of one of the two references, so Март differs from Июнь.
+func garbledKeys(leg ledger.Leg) (own, equal []ledger.Leg) {
+	bytes, err := charmap.Windows1252.NewEncoder().String(leg.Reference)
+	western := err == nil
+	if western && bytes == leg.Reference { // ASCII
+		return nil, nil
+	} else if western && utf8.ValidString(bytes) {
+		leg.Reference = bytes
+	}
+	anyScript, westernOnly := masked(leg, '\uFFFD'), masked(leg, '\uFFFC')
+	if western {
+		return []ledger.Leg{anyScript, westernOnly}, []ledger.Leg{anyScript}
+	}
+	return []ledger.Leg{anyScript}, []ledger.Leg{westernOnly}
 }
 
-// masked replaces each character of a leg's reference that is not ASCII with the same placeholder.
-func masked(leg ledger.Leg) ledger.Leg {
+// masked replaces each character of a leg's reference that is not ASCII with a placeholder.
+func masked(leg ledger.Leg, placeholder rune) ledger.Leg {
 	leg.Reference = strings.Map(func(r rune) rune {
 		if r > unicode.MaxASCII {
-			return unicode.ReplacementChar
+			return placeholder
 		}
 		return r
 	}, leg.Reference)

@@ -21,7 +21,7 @@ const (
 	indexSuffix = ".index"
 	draftSuffix = ".draft"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
-	cacheVersion    = "3 " + unicode.Version
+	cacheVersion    = "4 " + unicode.Version
 	fingerprintSize = 8
 	// maxCacheFileBytes holds over a million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20

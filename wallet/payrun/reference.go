@@ -3,6 +3,7 @@ package payrun
 import (
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -39,7 +40,16 @@ func withoutZeroFraction(reference string) string {
 	return reference
 }
 
-func compact(reference string) string { return strings.TrimLeft(csvfile.Fold(reference), "0") }
+// inASCII spells the Latin letters that Unicode does not decompose, as exports to ASCII do.
+var inASCII = strings.NewReplacer("ł", "l", "ø", "o", "đ", "d", "ħ", "h", "ı", "i", "ß", "ss", "æ", "ae", "œ", "oe")
+
+func compact(reference string) string {
+	text := csvfile.Fold(reference)
+	if utf8.RuneCountInString(text) < len(text) {
+		text = inASCII.Replace(text)
+	}
+	return strings.TrimLeft(text, "0")
+}
 
 // isGrouped reports whether the separators between a reference's digits may have a meaning, as in 1-12 and 11-2. Those in a
 // long number do not.

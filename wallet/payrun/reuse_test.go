@@ -119,3 +119,13 @@ func TestReferencePaidInAWrongEncodingStopsTheCorrectedFile(t *testing.T) {
 		}
 	}
 }
+
+func TestReferenceInAWrongEncodingStopsWhicheverIsPaidFirst(t *testing.T) {
+	for _, pair := range [][2]string{{"Łódź-1", "£ódŸ-1"}, {"Müller 7", "MÃ¼ller 7"}, {"MÃ¼ller 7", "Müller 7"}, {"Март", "ÐœÐ°Ñ€Ñ‚"}} {
+		t.Run(pair[1], func(t *testing.T) {
+			o := newOffice(t)
+			transfer(o.signer, supplier, 1, pair[0])
+			o.wantReused(o.plan(pair[1], "Müller 8", "Июнь"), ReviewOptions{Period: time.Hour, Recurring: true}, 0)
+		})
+	}
+}

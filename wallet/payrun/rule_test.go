@@ -17,7 +17,7 @@ func TestDuplicateHandlingMatchesTheDocumentedTable(t *testing.T) {
 	manual := string(must(os.ReadFile("../../docs/reference/payment-runs.md")))
 	// Each example is two payments, written MESSAGE-ID:REFERENCE:INVOICE.
 	for conditions, examples := range map[string][]string{
-		"Equal, or both empty | Equal, or one is unknown": {"m:1:a m:01:a", "m:1:a n:1:", ":1: :1:a", "::a ::a", "::a ::", ":: ::"},
+		"Equal, or both empty | Equal, or one is unknown": {"m:1:a m:01:a", "m:1:a n:1:", ":1: :1:a", "::a ::a", "::a ::", ":: ::", ":Łódź-1: :LODZ1:", ":STRASSE5: :Straße5:"},
 		"Equal | Different":                             {"m:1:a m:1:b", ":INV-1:a :inv01:b"},
 		"Both empty | Different":                        {"::a ::b", "m::a m::b"},
 		"Different | Equal, and so are the message IDs": {"m:1:a m:2:a", "m::a m:2:a"},

@@ -96,11 +96,12 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 	if hasReference(p.Leg) {
 		add(byReference, ledger.Amount{}, "")
 	}
-	if leg := masked(p.Leg); leg != p.Leg {
-		key := ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}}
-		if equal = append(equal, key); canBeGarbled(p.Reference) {
-			own = append(own, key)
-		}
+	storedGarbled, soughtGarbled := garbledKeys(p.Leg)
+	for _, leg := range storedGarbled {
+		own = append(own, ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}})
+	}
+	for _, leg := range soughtGarbled {
+		equal = append(equal, ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}})
 	}
 	return own, equal
 }
