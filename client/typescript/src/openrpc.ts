@@ -1539,7 +1539,7 @@ export type Settle = {
   holds?: Array<Hold>;
 };
 
-/** A Bloom filter of 1 to 262144 bytes, in 0x hex. A transfer has two keys, which begin with the payee's 20 bytes. One continues with `=` and the amount in base units, in decimal. The other continues with `#` and the reference's ASCII digits, without the zeros. The SHA-256 hash of a key is read as eight big-endian 32-bit numbers. Each of them, modulo the number of bits, selects a bit; bit 0 is the lowest of the first byte. A transfer passes if all the bits of either key are set, or if its reference has a character outside ASCII that is not a letter */
+/** A Bloom filter of 1 to 262144 bytes, in 0x hex. A transfer has two keys, which begin with the payee's 20 bytes. One continues with `=` and the amount in base units, in decimal. The other continues with `#` and the reference's digits 1 to 9, so `INV-2027-002` gives `#2272`, and `Rent` or an empty reference gives `#`. The SHA-256 hash of a key is read as eight big-endian 32-bit numbers. Each of them, modulo the number of bits, selects a bit; bit 0 is the lowest of the first byte. A transfer passes if all the bits of either key are set, or if its reference has a character outside ASCII that is not a letter. With three bytes per key, about one other transfer in 10,000 passes too, so check each result */
 export type Sieve = string;
 
 /** One signature of a native transaction, and the address recovered from it. */
