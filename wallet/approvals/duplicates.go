@@ -54,7 +54,7 @@ func (s *Service) compare(ctx context.Context, d draft) (c comparison) {
 	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
 	defer cancel()
 	c.found, c.unchecked = payrun.Compare(ctx, s.Node, body, o)
-	c.findings = append(repeatFindings(body.Op, c.found, stalled), gapFindings(c.unchecked, drafts, time.Now().Add(-period))...)
+	c.findings = append(repeatFindings(body.Op, d.Origin.Invoices, c.found, stalled), gapFindings(c.unchecked, drafts, time.Now().Add(-period))...)
 	return c
 }
 
@@ -88,7 +88,7 @@ func findingOf(matches []payrun.Match) string {
 }
 
 // repeatFindings groups the rows that repeat other payments.
-func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map[crypto.Hash]bool) (findings []finding) {
+func repeatFindings(op ledger.Operation, invoices []string, found []payrun.Resemblance, stalled map[crypto.Hash]bool) (findings []finding) {
 	legs := describe.Outflows(op)
 	for _, f := range []finding{
 		{Name: duplicates, Consent: "I accept that the same payment can be made twice"},
@@ -104,6 +104,9 @@ func repeatFindings(op ledger.Operation, found []payrun.Resemblance, stalled map
 			}
 			lines = append(lines, numbered(describe.RowOfLeg(op, r.Leg), reasons))
 			facts = append(facts, r.Leg, legs[r.Leg]) // a form can be sent again with another row in this position
+			if r.Leg < len(invoices) {
+				facts = append(facts, invoices[r.Leg])
+			}
 			if f.Name != repeatedRows {
 				f.matches = f.matches.with(r, stalled)
 			}

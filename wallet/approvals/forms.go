@@ -96,11 +96,15 @@ func (d draft) does(sender crypto.Address, op ledger.Operation) bool {
 	return body.Sender == sender && reflect.DeepEqual(body.Op, op)
 }
 
-const day = 24 * time.Hour
+const (
+	day = 24 * time.Hour
+	// longestLifetime is the last of LongerDays.
+	longestLifetime = 14 * day
+)
 
 // LongerDays returns the lifetimes that a form offers besides the default. Each covers a weekend.
 func (s *Service) LongerDays() (choices []int) {
-	for _, days := range []int{4, 7, 14} {
+	for _, days := range []int{4, 7, int(longestLifetime / day)} {
 		if time.Duration(days)*day > s.ValidFor {
 			choices = append(choices, days)
 		}

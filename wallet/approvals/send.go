@@ -29,6 +29,8 @@ const (
 type sendRequest struct {
 	At     time.Time `json:"at"`
 	Marker time.Time `json:"marker"` // when the marker file last changed; zero until it is written
+	// Unchecked reports that this request has accepted a failed duplicate check.
+	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // request starts a request to send the draft, and makes the draft due.
@@ -46,6 +48,7 @@ func (s *Service) ask(d *draft, decided decision) error {
 	err := decided.admit(d, sending)
 	if err == nil {
 		d.request(s.now())
+		d.Request.Unchecked = slices.ContainsFunc(decided.findings, func(f finding) bool { return f.Name == checkFailed })
 	} else if s.requested(*d) {
 		return nil
 	}
@@ -163,7 +166,7 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 // other, but their attempts are made in turn. A failed attempt invites paying the invoice in another way.
 func (s *Service) repeatsUnaccepted(ctx context.Context, d draft) (bool, error) {
 	compared := s.compare(ctx, d)
-	open := slices.DeleteFunc(compared.findings, func(f finding) bool { return d.acceptanceOf(f) != nil })
+	open := slices.DeleteFunc(compared.findings, func(f finding) bool { return d.settles(f) || f.Name == checkFailed && d.Request.Unchecked })
 	if slices.ContainsFunc(open, func(f finding) bool { return f.Name == checkFailed }) {
 		return false, compared.unchecked // the other findings are unreliable, so the sender tries again
 	}

@@ -43,7 +43,8 @@ type origin struct {
 func (s *Service) journalDir() string { return filepath.Join(s.Dir, "journals") }
 
 // journalsFor selects the journals with which a draft is compared, given the stored drafts. A new upload needs all that have no
-// draft. A journal never changes, so later checks skip those that the upload has ruled out.
+// draft. A journal never changes, so later checks skip the old ones that the upload has ruled out. They need the recent ones
+// for their invoice texts, which tell equal wages apart.
 func (s *Service) journalsFor(d draft, drafts []draft) *payrun.Journals {
 	if d.Upload == nil {
 		return nil
@@ -53,8 +54,9 @@ func (s *Service) journalsFor(d draft, drafts []draft) *payrun.Journals {
 		stored[other.ID] = true
 	}
 	const clockError = time.Hour
+	recent := d.Created.Add(-clockError - duplicatePeriod - max(s.ValidFor, longestLifetime)) // an older draft cannot be paid in the period
 	return &payrun.Journals{Dir: s.journalDir(), Reads: func(id crypto.Hash, written time.Time) bool {
-		return !stored[id] && (!stored[d.ID] || written.After(d.Created.Add(-clockError)) || slices.Contains(d.Origin.Related, id))
+		return !stored[id] && (!stored[d.ID] || written.After(recent) || slices.Contains(d.Origin.Related, id))
 	}}
 }
 

@@ -168,7 +168,9 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourc
 		if part := byTransaction[*c.hash]; part != nil {
 			from, c.draft = part.source, part.origin.draft
 		}
-		if same := drafted[key]; len(same) > 0 { // the sources have this payment, and only the draft has its texts
+		// Another transaction with a draft's nonce and legs can be for other invoices. A bound key may not see the body's hash.
+		isDraft := c.body == crypto.Hash{} || c.body == from.id
+		if same := drafted[key]; len(same) > 0 && isDraft { // the sources have this payment, and only the draft has its texts
 			c.message, c.invoice, drafted[key] = same[0].message, same[0].invoice, same[1:]
 		} else {
 			sources.add(from, c)
