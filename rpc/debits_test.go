@@ -151,3 +151,34 @@ func TestPayeesWithLongHistoriesAddAtMostOnePageOfWork(t *testing.T) {
 		}
 	}
 }
+
+// pruningNode prunes another block during each of its first queries, and block 3 during a scan.
+type pruningNode struct{ *memory }
+
+func (p pruningNode) Places(q native.PlaceQuery) ([]ledger.Place, error) {
+	if p.gone < 2 {
+		p.gone++
+	}
+	return p.memory.Places(q)
+}
+
+func (p pruningNode) ScanDebits(account crypto.Address, places []ledger.Place, visit native.DebitVisitor) error {
+	p.gone = 3
+	retained := slices.DeleteFunc(slices.Clone(places), func(at ledger.Place) bool { return at.Height <= p.gone })
+	if err := p.memory.ScanDebits(account, retained, visit); err != nil || len(retained) == len(places) {
+		return err
+	}
+	return &native.NotKeptError{From: p.gone + 1}
+}
+
+func TestRetainedDebitsAreListedWhilePruningRuns(t *testing.T) {
+	k := newBank(t)
+	for range 5 {
+		k.do(bob, transferOfLegs(k.leg(bob, alice, 1, "")))
+	}
+	want := int(k.node.Height()) - 3
+	h := newHarnessOver(t, jsonrpc.Options{}, k.node, pruningNode{k.node})
+	if items, _, pruned := allDebits(t, h, 0, 100); len(items) != want || !pruned {
+		t.Errorf("got %d items, want %d; pruned is %t", len(items), want, pruned)
+	}
+}

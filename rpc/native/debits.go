@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -173,10 +174,14 @@ func (a *API) debitPage(b *apikey.Binding, state ledger.Reader, f debitFilter, q
 // addDebits adds the matching transactions to a page. If it stops early, it ends the page at the last one that it has examined.
 func (a *API) addDebits(page *historyPage, b *apikey.Binding, state ledger.Reader, f debitFilter, places []ledger.Place) (err error) {
 	end, examined, remaining := page.last, 0, len(places)
+	var done *ledger.Place // the last position that was fully examined
 	failure := a.node.ScanDebits(f.account, places, func(at ledger.Place, sender crypto.Address, events []ledger.Event) bool {
 		var matches bool
 		if matches, err = f.matches(state, f.legsIn(events)); matches {
 			err = a.addReceiptAt(page, b, at)
+		}
+		if err == nil {
+			done = &at
 		}
 		examined, remaining = examined+debitCost(b, sender, events), remaining-1
 		if remaining > 0 && (page.full() || examined >= maxDebitEvents) {
@@ -185,6 +190,10 @@ func (a *API) addDebits(page *historyPage, b *apikey.Binding, state ledger.Reade
 		}
 		return err == nil
 	})
+	if _, gone := errors.AsType[*NotKeptError](cmp.Or(failure, err)); gone && done != nil { // pruned during the scan
+		page.last, page.more = historyCursor{place: *done}, true
+		return nil
+	}
 	page.last = end
 	return cmp.Or(failure, err)
 }

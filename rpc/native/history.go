@@ -148,15 +148,19 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 // retainedPlaces runs a descending query. If the query reaches pruned blocks, it returns the retained positions and
 // sets partly. The caller must then offer a next page, for which retainedPlaces returns the *NotKeptError.
 func retainedPlaces(q PlaceQuery, find func(PlaceQuery) ([]ledger.Place, error)) (places []ledger.Place, partly bool, err error) {
-	places, err = find(q)
-	gone, partly := errors.AsType[*NotKeptError](err)
-	if partly {
-		q.From = ledger.FirstPlace(gone.From)
-		if places, err = find(q); err == nil && len(places) == 0 {
-			err = gone
+	var pruned error
+	for { // pruning can continue between the attempts
+		places, err = find(q)
+		gone, is := errors.AsType[*NotKeptError](err)
+		if is && gone.From > q.From.Height {
+			pruned, q.From = gone, ledger.FirstPlace(gone.From)
+			continue
 		}
+		if err == nil && len(places) == 0 {
+			err = pruned
+		}
+		return places, pruned != nil, err
 	}
-	return places, partly, err
 }
 
 // indexedResults returns the results at a position that the history index lists.
