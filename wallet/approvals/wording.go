@@ -84,7 +84,7 @@ var rewordings = []rewording{
 	reword(`this needs an API key that has the read scope.*`, "this API key cannot use the approvals service; ask the service's operator for another"),
 	reword(`does not allow the operation \w+`, "does not allow this kind of transaction"),
 	reword(`the service's journals have an unfinished run of these rows: finish it`, "an earlier payment of these rows is unfinished: ask the service's operator to finish it"),
-	reword("with `tally account choose-deposit[^`]*`", "on the Bank page"),
+	reword("with `tally account choose-deposit ?[^`]*`", "on the Bank page"),
 	reword("with `tally account show`", "in the explorer"),
 	reword(" \\(`tally account choose-deposit`\\)", ""),
 	reword("`tally asset list` shows the assets", "check its spelling"),
