@@ -12,11 +12,14 @@ import (
 // Day is the number of seconds in a day. Block times have no leap seconds.
 const Day ledger.UnixTime = 24 * 3600
 
-// A number other than 0 is read as Unix seconds only if it is in the years 1973 to 9999, whose end often means "no limit".
-// Any other number is far more likely to be a date such as 20260131, or a time in milliseconds.
+// A number other than 0 is read as Unix seconds only if it has 9 to 11 digits, which covers the years 1973 to 5138, or if it
+// is in the year 9999, which often means "no limit". Any other number is far more likely to be a date such as 20260131, a time
+// such as 202601311200, or milliseconds.
 const (
 	minUnixSeconds = 100_000_000
-	maxUnixSeconds = 253_402_300_799
+	maxUnixSeconds = 99_999_999_999
+	startOf9999    = 253_370_764_800
+	endOf9999      = 253_402_300_799
 )
 
 // ParseDay parses a date and returns its first second in UTC.
@@ -54,7 +57,7 @@ func (z Zone) ParseTime(value string) (ledger.UnixTime, error) {
 
 func unixSeconds(n uint64) (ledger.UnixTime, error) {
 	switch {
-	case n > maxUnixSeconds:
+	case n > maxUnixSeconds && n < startOf9999 || n > endOf9999:
 		return 0, errors.New("is too large for Unix seconds; divide milliseconds by 1000, or write a time such as 2026-01-31T12:00:00Z")
 	case n > 0 && n < minUnixSeconds:
 		return 0, errors.New("is too small for Unix seconds; write a date with hyphens, such as 2026-01-31")
@@ -81,7 +84,6 @@ func hasFraction(value string) bool {
 // FormatTime returns a time as a parameter that ParseTime accepts, or "" for nil. A time after the year 9999 becomes
 // the end of that year.
 func FormatTime(t *ledger.UnixTime) string {
-	const endOf9999 = 253_402_300_799
 	if t == nil {
 		return ""
 	}
