@@ -1,12 +1,13 @@
 package index
 
 import (
+	"cmp"
 	"context"
+	commandline "flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"os"
-	"strconv"
 	"syscall"
 	"testing"
 	"time"
@@ -122,10 +123,13 @@ func variedAmount(random *rand.Rand, low, high float64) ledger.Amount {
 	return ledger.NewAmount(uint64(math.Pow(10, low+(high-low)*random.Float64())))
 }
 
+var (
+	costAccounts = commandline.Int("cost.accounts", 500*accountsPerBlock, "the number of accounts in BenchmarkCost")
+	costDatabase = commandline.String("cost.database", "", "a database in which BenchmarkCost keeps its accounts for later runs")
+)
+
 // BenchmarkCost measures the index's CPU time and written bytes per transfer among a million accounts, including the
 // work that it defers. Under scripts/postgres, it uses PostgreSQL, and does not count the server's resources.
-// TALLY_EXPLORER_ACCOUNTS sets another number of accounts, which must be a multiple of accountsPerBlock.
-// TALLY_EXPLORER_ACCOUNTS_KEEP names a database in which to keep the accounts for later runs.
 //
 //	go test ./explorer/index -run '^$' -bench Cost -benchtime 1x -timeout 1h
 func BenchmarkCost(b *testing.B) {
@@ -134,19 +138,13 @@ func BenchmarkCost(b *testing.B) {
 	if !ok {
 		d = explorertest.SQLite(b)
 	}
-	if kept := os.Getenv("TALLY_EXPLORER_ACCOUNTS_KEEP"); kept != "" {
-		d.Where = kept
-	}
-	scale := 500
+	d.Where = cmp.Or(*costDatabase, d.Where)
+	scale, accounts := 500, *costAccounts
 	if testing.Short() {
-		scale = 1
+		scale, accounts = 1, accountsPerBlock
 	}
-	accounts := scale * accountsPerBlock
-	if text := os.Getenv("TALLY_EXPLORER_ACCOUNTS"); text != "" {
-		var err error
-		if accounts, err = strconv.Atoi(text); err != nil || accounts <= 0 || accounts%accountsPerBlock != 0 {
-			b.Fatalf("TALLY_EXPLORER_ACCOUNTS is %q; want a positive multiple of %d", text, accountsPerBlock)
-		}
+	if accounts <= 0 || accounts%accountsPerBlock != 0 {
+		b.Fatalf("-cost.accounts is %d; want a positive multiple of %d", accounts, accountsPerBlock)
 	}
 	db, m := d.Open(b), newMarket(b, accounts)
 	if height, _ := db.Height(); height < m.funded() {
