@@ -47,13 +47,13 @@ type draftJournal struct {
 	id crypto.Hash
 }
 
-// draftSearch reads the journals of drafts, newest first. Like olderSearch, it ends the search for a row at the first match from
-// before the period, which is enough to stop the row. A rent would otherwise have every journal parsed. A draft that has not
-// expired before the period can be a duplicate, so it is compared with every row.
+// draftSearch reads the journals of drafts, newest first. Payments from before the period narrow or end the search for a row, as
+// in olderSearch. A draft that has not expired before the period can be a duplicate, so it is compared with every row.
 type draftSearch struct {
 	*search
 	body    *ledger.Body
 	waiting []int                // the rows whose search continues
+	exact   map[int]bool         // those for which only an equal payment is still wanted
 	wanted  map[fingerprint]bool // their fingerprints
 	// firstPaid is zero in the first search. The second one is for the rows without a reference, and reads only expired drafts.
 	firstPaid time.Time
@@ -61,7 +61,7 @@ type draftSearch struct {
 
 // journaledDrafts returns the payer's journaled drafts that resemble the rows of body, and have not failed.
 func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.Body, firstPaid time.Time) (parts []draftPart, err error) {
-	d := &draftSearch{search: s, body: body, firstPaid: firstPaid}
+	d := &draftSearch{search: s, body: body, exact: map[int]bool{}, firstPaid: firstPaid}
 	d.waitFor(slices.DeleteFunc(s.AllRows(), func(row int) bool { return s.lacksReference(row) == firstPaid.IsZero() }))
 	journals, err := s.draftJournals(j)
 	if err != nil {
@@ -85,28 +85,37 @@ func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.
 func (s *draftSearch) waitFor(rows []int) {
 	s.waiting, s.wanted = rows, map[fingerprint]bool{}
 	for _, row := range rows {
-		for _, f := range appendFingerprints(nil, s.leg(row)) {
+		list := appendExactFingerprints(nil, s.leg(row))
+		if !s.exact[row] {
+			list = appendFingerprints(list, s.leg(row))
+		}
+		for _, f := range list {
 			s.wanted[f] = true
 		}
 	}
 }
 
-// endSearches ends the search for the rows that a draft matches, if the draft is from before the period.
+// endSearches narrows or ends the search for the rows that a draft matches, if the draft is from before the period.
 func (s *draftSearch) endSearches(part *draftPart) {
 	if !part.origin.before(s.review.Since) {
 		return
 	}
-	references, equal := referenceIndex{}, map[ledger.Leg]bool{}
+	references, byAmount, equal := referenceIndex{}, amountIndex{}, map[ledger.Leg]bool{}
 	for _, p := range part.payments {
 		p.Leg = s.assets.canonical(p.Leg)
 		references.add(&candidate{payment: p})
-		equal[searchKey(p.Leg)] = part.origin.countsAsOld(p.Leg, s.firstPaid)
+		byAmount.add(&candidate{payment: p})
+		equal[exactKey(p.Leg)] = part.origin.countsAsOld(p.Leg, s.firstPaid)
 	}
+	narrowed := len(s.exact)
 	waiting := slices.DeleteFunc(s.waiting, func(index int) bool {
 		row := s.payment(index)
-		return equal[searchKey(row.Leg)] || references.find(row, anyAmount) != nil
+		if references.find(row, anyAmount) != nil {
+			s.exact[index] = true
+		}
+		return equal[exactKey(row.Leg)] || byAmount.find(row) != nil
 	})
-	if len(waiting) < len(s.waiting) {
+	if len(waiting) < len(s.waiting) || len(s.exact) > narrowed {
 		s.waitFor(waiting)
 	}
 }
@@ -163,7 +172,7 @@ func (s *draftSearch) read(ctx context.Context, file draftJournal) (*draftPart, 
 	}
 	expired := s.expiredBeforePeriod(h.Draft.ValidUntil)
 	part.payments = slices.DeleteFunc(h.payments(nil, legsOf(h.Draft)...), func(p payment) bool {
-		return !s.canMatch(s.assets.canonical(p.Leg), expired) || expired && !s.wantsAny(appendFingerprints(nil, p.Leg))
+		return !s.canMatch(s.assets.canonical(p.Leg), expired) || expired && !s.wantsAny(appendAllFingerprints(nil, p.Leg))
 	})
 	if len(part.payments) == 0 || part.slot == slotOf(body) {
 		return nil, nil
@@ -219,7 +228,7 @@ func (s *draftSearch) readHeader(path string) (*header, error) {
 	}
 	if !cached {
 		expiry := fingerprint(binary.BigEndian.AppendUint64(nil, uint64(h.Draft.ValidUntil)))
-		list = appendFingerprints([]fingerprint{expiry}, legsOf(h.Draft)...)
+		list = appendAllFingerprints([]fingerprint{expiry}, legsOf(h.Draft)...)
 		if cache.store(key, list); s.skips(h.Draft.ValidUntil, list[1:]) {
 			return nil, nil
 		}

@@ -2,6 +2,7 @@ package payrun
 
 import (
 	"crypto/sha256"
+	"crypto/subtle"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -21,7 +22,7 @@ const (
 	indexSuffix = ".index"
 	draftSuffix = ".draft"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
-	cacheVersion    = "4 " + unicode.Version
+	cacheVersion    = "5 " + unicode.Version
 	fingerprintSize = 8
 	// maxCacheFileBytes holds over a million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20
@@ -42,6 +43,24 @@ func appendFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 			sum := sha256.Sum256(append(leg.To[:], form...))
 			list = append(list, fingerprint(sum[:]))
 		}
+	}
+	return list
+}
+
+// appendExactFingerprints appends fingerprints that only equal payments share.
+func appendExactFingerprints(list []fingerprint, leg ledger.Leg) []fingerprint {
+	first, amount := len(list), sha256.Sum256([]byte(leg.Amount.String()))
+	list = appendFingerprints(list, leg)
+	for i := first; i < len(list); i++ {
+		subtle.XORBytes(list[i][:], list[i][:], amount[:fingerprintSize])
+	}
+	return list
+}
+
+// appendAllFingerprints appends both kinds of fingerprints, which a search for old payments needs.
+func appendAllFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
+	for _, leg := range legs {
+		list = appendExactFingerprints(appendFingerprints(list, leg), leg)
 	}
 	return list
 }

@@ -15,13 +15,17 @@ import (
 // olderSearch collects the journals' payments from before the period that have the payee, asset and reference of some rows.
 // For a row without a reference, it collects only equal payments that a run has skipped, because those show that a file keeps
 // its paid rows, and those that were made since the file was first paid.
+//
+// The search for a row ends at its latest equal payment, or a rent would have every journal parsed. After a payment with another
+// amount, it continues only for an equal one, which shows when the row's file was paid.
 type olderSearch struct {
 	*search
-	cache   *journalCache
-	wanted  map[fingerprint]int  // the number of rows with each fingerprint whose search continues
-	waiting map[ledger.Leg][]int // those rows, by searchKey
-	found   referenceIndex
-	equal   map[ledger.Leg]*candidate // the payments without a reference, by searchKey
+	cache    *journalCache
+	wanted   map[fingerprint]int          // how often each fingerprint occurs in waiting
+	waiting  map[ledger.Leg][]fingerprint // those of the rows, by the key of a payment that ends the search for them
+	found    referenceIndex
+	byAmount amountIndex
+	equal    map[ledger.Leg]*candidate // the payments without a reference, by searchKey
 	// firstPaid is zero unless other rows show that the file has been paid. The cache cannot shorten such a search.
 	firstPaid time.Time
 }
@@ -34,16 +38,27 @@ func searchKey(leg ledger.Leg) ledger.Leg {
 	return payment{Leg: leg}.withReference("")
 }
 
+// exactKey is like searchKey, but always includes the amount.
+func exactKey(leg ledger.Leg) ledger.Leg {
+	key := searchKey(leg)
+	key.Amount = leg.Amount
+	return key
+}
+
 // findOlder searches all the journals, newest first, for the given rows.
 func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time) (*olderSearch, error) {
-	o := &olderSearch{s, newJournalCache(s.dir, olderSuffix), map[fingerprint]int{}, map[ledger.Leg][]int{}, referenceIndex{}, map[ledger.Leg]*candidate{}, firstPaid}
+	o := &olderSearch{
+		search: s, cache: newJournalCache(s.dir, olderSuffix), firstPaid: firstPaid,
+		wanted: map[fingerprint]int{}, waiting: map[ledger.Leg][]fingerprint{},
+		found: referenceIndex{}, byAmount: amountIndex{}, equal: map[ledger.Leg]*candidate{},
+	}
 	if len(rows) == 0 || len(s.journals) == 0 {
 		return o, nil
 	}
 	for _, row := range rows {
-		key := searchKey(s.payment(row).Leg)
-		o.waiting[key] = append(o.waiting[key], row)
-		o.want(row, 1)
+		leg := s.payment(row).Leg
+		o.want(searchKey(leg), appendFingerprints(nil, leg))
+		o.want(exactKey(leg), appendExactFingerprints(nil, leg))
 	}
 	slices.SortFunc(s.journals, func(a, b journalFile) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, file := range s.journals {
@@ -55,11 +70,20 @@ func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time)
 	return o, nil
 }
 
-// want starts the search for a row if change is 1, and ends it if change is -1.
-func (o *olderSearch) want(row, change int) {
-	for _, f := range appendFingerprints(nil, o.leg(row)) {
-		o.wanted[f] += change
+// want searches for some fingerprints until a payment has the key.
+func (o *olderSearch) want(key ledger.Leg, list []fingerprint) {
+	o.waiting[key] = append(o.waiting[key], list...)
+	for _, f := range list {
+		o.wanted[f]++
 	}
+}
+
+// endSearches ends the searches that wait for a key. A shared fingerprint would not suffice, because 1-12 and 11-2 have one.
+func (o *olderSearch) endSearches(key ledger.Leg) {
+	for _, f := range o.waiting[key] {
+		o.wanted[f]--
+	}
+	delete(o.waiting, key)
 }
 
 // read searches a journal, unless the cache shows that it has no wanted payment.
@@ -104,17 +128,17 @@ func (o *olderSearch) parse(ctx context.Context, file journalFile) (read *conten
 	read, err = readJournal(file.path, file.network, func(c *contents, e *entry, a *attempt) error {
 		switch {
 		case e.Status == Unknown:
-			all = appendFingerprints(all, referenced(&a.tx.Body)...)
+			all = appendAllFingerprints(all, referenced(&a.tx.Body)...)
 		case e.Status == Paid:
 			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
 		case e.Status == Skipped && e.Leg != nil:
-			all = appendFingerprints(all, *e.Leg)
+			all = appendAllFingerprints(all, *e.Leg)
 			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, *e.Leg)
 		}
 		return failure
 	})
 	if err == nil && read.Draft != nil {
-		all = appendFingerprints(all, referenced(read.Draft)...)
+		all = appendAllFingerprints(all, referenced(read.Draft)...)
 	}
 	return read, all, cmp.Or(failure, err)
 }
@@ -181,13 +205,8 @@ func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypt
 			continue
 		}
 		o.collect(&candidate{o.assets.payment(paid), origin{hash: &hash, time: blockTime, started: started}})
-		key := searchKey(leg)
-		// The same spelling ends the search for a row, or a rent would have every journal parsed. A shared fingerprint does
-		// not, because 1-12 and 11-2 have one.
-		for _, row := range o.waiting[key] {
-			o.want(row, -1)
-		}
-		delete(o.waiting, key)
+		o.endSearches(searchKey(leg))
+		o.endSearches(exactKey(leg))
 	}
 	return nil
 }
@@ -195,12 +214,13 @@ func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypt
 func (o *olderSearch) collect(c *candidate) {
 	if hasReference(c.Leg) {
 		o.found.add(c)
+		o.byAmount.add(c)
 	} else {
 		o.equal[searchKey(c.Leg)] = c
 	}
 }
 
-func (o *olderSearch) wants(leg ledger.Leg) bool { return o.wantsAny(appendFingerprints(nil, leg)) }
+func (o *olderSearch) wants(leg ledger.Leg) bool { return o.wantsAny(appendAllFingerprints(nil, leg)) }
 
 func (o *olderSearch) wantsAny(list []fingerprint) bool {
 	return slices.ContainsFunc(list, func(f fingerprint) bool { return o.wanted[f] > 0 })

@@ -98,6 +98,28 @@ func TestOldFileListsItsPaidRowsWithoutAReferenceToo(t *testing.T) {
 	o.wantReused(withAmounts(o.plan("INV-3", "", ""), 1, 7, 2), ReviewOptions{Period: -time.Hour}, 0, 1)
 }
 
+func TestTopUpsOfAnInvoiceDoNotHideTheOtherRowsOfItsFile(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("INV-1", ""), 1, 2)
+	o.pay(file, Stop, map[Status]int{Paid: 2})
+	age := func() { // the file's journal is the largest, and becomes the oldest
+		o.age()
+		for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {
+			info := must(os.Stat(path))
+			must(0, os.Chtimes(path, time.Time{}, info.ModTime().Add(-time.Duration(info.Size())*time.Second)))
+		}
+	}
+	age()
+	for amount := range uint64(3) {
+		o.pay(withAmounts(o.plan("INV-1"), 5+amount), Repeat, map[Status]int{Paid: 1})
+		o.wantReused(file, ReviewOptions{Period: time.Hour}, 0, 1) // the top-up is within the period
+		age()
+		for range 2 { // without and with the cache
+			o.wantReused(file, ReviewOptions{Period: time.Hour}, 0, 1)
+		}
+	}
+}
+
 // spreadPayments dates the payments of each aged journal two hours apart, from the start of its run.
 func (o *office) spreadPayments() {
 	for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -55,6 +56,18 @@ func (x referenceIndex) find(row payment, fits func(*candidate) bool) *candidate
 
 func anyAmount(*candidate) bool { return true }
 
+// amountIndex is like referenceIndex, but finds only payments with the row's amount.
+type amountIndex map[ledger.Amount]referenceIndex
+
+func (x amountIndex) add(c *candidate) {
+	if x[c.Amount] == nil {
+		x[c.Amount] = referenceIndex{}
+	}
+	x[c.Amount].add(c)
+}
+
+func (x amountIndex) find(row payment) *candidate { return x[row.Amount].find(row, anyAmount) }
+
 // matchOtherAmounts marks the rows that reuse the reference of a candidate with another amount. Unlike a duplicate, such a row
 // does not use up its payment, and the payment can already have a duplicate.
 func matchOtherAmounts(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
@@ -65,18 +78,6 @@ func matchOtherAmounts(plan Plan, rows []int, candidates []*candidate, matches m
 	for _, i := range undecided(rows, matches) {
 		row := plan.payment(i)
 		if c := index.find(row, func(c *candidate) bool { return c.Amount != row.Amount }); c != nil {
-			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
-		}
-	}
-}
-
-// matchBeforePeriod marks the rows that reuse the reference of an older payment.
-func matchBeforePeriod(plan Plan, rows []int, older referenceIndex, matches map[int]match) {
-	for _, i := range undecided(rows, matches) {
-		row := plan.payment(i)
-		if c := older.find(row, func(c *candidate) bool { return c.Amount == row.Amount }); c != nil {
-			matches[i] = match{candidate: c, evidence: beforePeriod, reused: true}
-		} else if c := older.find(row, anyAmount); c != nil {
 			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
 		}
 	}
@@ -129,17 +130,21 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	return nil
 }
 
-// matchOlder marks those of the given rows for which findOlder finds a payment.
+// matchOlder marks those of the given rows for which findOlder finds a payment. An equal payment replaces a recent one with
+// another amount, such as a top-up, because only the equal one shows when the file was paid.
 func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time, matches map[int]match) error {
-	rows = undecided(rows, matches)
+	corrected := slices.DeleteFunc(slices.Clone(rows), func(row int) bool { return !matches[row].reused || matches[row].evidence != otherAmount })
+	rows = append(undecided(rows, matches), corrected...)
 	older, err := s.findOlder(ctx, rows, firstPaid)
 	if err != nil {
 		return err
 	}
-	matchBeforePeriod(s.Plan, rows, older.found, matches)
-	for _, row := range rows {
-		if c := older.equal[searchKey(s.payment(row).Leg)]; c != nil {
-			matches[row] = match{candidate: c, evidence: beforePeriod, reused: true}
+	for _, i := range rows {
+		row := s.payment(i)
+		if c := cmp.Or(older.byAmount.find(row), older.equal[searchKey(row.Leg)]); c != nil {
+			matches[i] = match{candidate: c, evidence: beforePeriod, reused: true}
+		} else if c := older.found.find(row, anyAmount); c != nil && !matches[i].reused {
+			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
 		}
 	}
 	return nil
