@@ -198,7 +198,8 @@ func (w twin) compareLookups(t *testing.T, what string, db *DB) (failures error)
 	}
 	for _, step := range []int{1, 3} {
 		key := func(i int) []byte { return twinKey(twinKeys - 1 - i*step) }
-		failures = errors.Join(failures, db.GetEach(twinKeys/step, key, func(i int, value []byte) bool {
+		hinted := func(i int) ([]byte, bool) { return key(i), i%5 > 0 } // a wrong hint must not change the result
+		failures = errors.Join(failures, db.GetEach(twinKeys/step, hinted, func(i int, value []byte) bool {
 			if want := w[string(key(i))]; string(value) != want {
 				t.Fatalf("%s: GetEach gives %q for %s, want %q", what, value, key(i), want)
 			}

@@ -44,17 +44,18 @@ func (d *DB) HasPrefixes(prefixes [][]byte) ([]bool, error) {
 }
 
 // GetEach visits the values of n keys in the given order, until visit returns false. A value is nil if its key is absent,
-// and is valid only during its visit. For neighbouring keys in descending order, GetEach is several times as fast as Get.
-func (d *DB) GetEach(n int, key func(i int) []byte, visit func(i int, value []byte) bool) error {
+// and is valid only during its visit. `adjacent` is a hint that a key directly precedes the last one. GetEach then steps
+// back, which is several times as fast as Get. It avoids that otherwise, because a step loads records that may be large.
+func (d *DB) GetEach(n int, key func(i int) (key []byte, adjacent bool), visit func(i int, value []byte) bool) error {
 	it, err := engine(d).NewIter(nil)
 	if err != nil {
 		return err
 	}
 	for i := range n {
-		wanted := key(i)
-		found := it.Valid() && it.Prev() && bytes.Equal(it.Key(), wanted)
+		wanted, adjacent := key(i)
+		found := adjacent && it.Valid() && it.Prev() && bytes.Equal(it.Key(), wanted)
 		if !found && it.Error() == nil { // a seek would clear the error
-			found = it.SeekLT(append(slices.Clip(wanted), 0)) && bytes.Equal(it.Key(), wanted)
+			found = it.SeekGE(wanted) && bytes.Equal(it.Key(), wanted)
 		}
 		var value []byte
 		if found {

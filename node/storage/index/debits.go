@@ -56,7 +56,10 @@ const largeReceiptBytes = 4 << 10
 func (x *Index) ScanDebits(account crypto.Address, places []ledger.Place, visit func(ledger.Place, crypto.Address, []ledger.Event) bool) (err error) {
 	defer x.watch(&err)
 	var r Receipt
-	receiptKey := func(i int) []byte { return key(spaceReceipt, placeBytes(places[i])) }
+	receiptKey := func(i int) ([]byte, bool) {
+		at := places[i]
+		return key(spaceReceipt, placeBytes(at)), i > 0 && places[i-1] == ledger.Place{Height: at.Height, Index: at.Index + 1}
+	}
 	failure := x.db.(*pebbledb.DB).GetEach(len(places), receiptKey, func(i int, raw []byte) bool {
 		at := places[i]
 		if raw == nil && at.Height <= x.Base() {
