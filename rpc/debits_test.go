@@ -8,6 +8,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -180,5 +181,31 @@ func TestRetainedDebitsAreListedWhilePruningRuns(t *testing.T) {
 	h := newHarnessOver(t, jsonrpc.Options{}, k.node, pruningNode{k.node})
 	if items, _, pruned := allDebits(t, h, 0, 100); len(items) != want || !pruned {
 		t.Errorf("got %d items, want %d; pruned is %t", len(items), want, pruned)
+	}
+}
+
+// prunedResults prunes block 3 after a query has listed it.
+type prunedResults struct{ *memory }
+
+func (p prunedResults) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
+	if p.gone = 3; at.Height <= p.gone {
+		return nil, &native.NotKeptError{From: p.gone + 1}
+	}
+	return p.memory.ResultsAt(at)
+}
+
+func TestRetainedHistoryIsListedWhilePruningRuns(t *testing.T) {
+	k := newBank(t)
+	for range 5 {
+		k.do(bob, transferOfLegs(k.leg(bob, alice, 1, "")))
+	}
+	h := newHarnessOver(t, jsonrpc.Options{}, k.node, prunedResults{k.node})
+	var page wire.HistoryPage
+	a := h.call(t, "ledger_getHistory", map[string]any{"account": bob})
+	if err := json.Unmarshal(a.Result, &page); err != nil || len(page.Items) != int(k.node.Height())-3 || page.Next == nil {
+		t.Fatalf("got %s, %+v", a.Result, a.Error)
+	}
+	if a = h.call(t, "ledger_getHistory", map[string]any{"account": bob}, pageOf(100, page.Next)); a.Error == nil || a.Error.Code != wire.CodeNotFound {
+		t.Errorf("the next page is %s, %+v", a.Result, a.Error)
 	}
 }

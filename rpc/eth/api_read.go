@@ -117,7 +117,7 @@ func (a *API) eachNearbyReceipt(places []ledger.Place, visit func(*wire.Receipt)
 		if err != nil {
 			return err
 		}
-		if at != nil { // otherwise the scan reports whether the receipt is pruned or lost
+		if at != nil { // otherwise the scan reports that the receipt is lost
 			visit(at.Receipts[0])
 			return nil
 		}

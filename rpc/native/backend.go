@@ -48,7 +48,7 @@ type Chain interface {
 	BlockResults(height ledger.Height) (*feed.BlockResults, error)
 	// ResultsAt is like BlockResults, but returns only the receipt or the
 	// block-level events at one position. It returns nil if there is nothing
-	// there.
+	// there, and a *NotKeptError if the block is pruned.
 	ResultsAt(at ledger.Place) (*feed.BlockResults, error)
 	// ScanReceipts visits a block's receipts from index `from` up to but excluding `to`, until visit returns false.
 	// The block and those receipts must exist, and `to` may be WholeBlock. Each receipt is valid only during its visit.

@@ -133,6 +133,10 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 			break
 		}
 		done, err := a.indexedResults(at)
+		if _, gone := errors.AsType[*NotKeptError](err); gone && page.items > 0 { // the next page reports it
+			page.more = true
+			break
+		}
 		if err == nil {
 			err = page.add(b, &q, at, done, skip)
 		}

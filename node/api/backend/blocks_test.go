@@ -120,7 +120,9 @@ func TestPartialReadsOfAPrunedBlockDoNotStopTheNode(t *testing.T) {
 	_, err1 := b.Summary(1)
 	_, err2 := b.Raw(1, 1)
 	_, err3 := b.RawAt(ledger.Place{Height: 1}, crypto.Hash{})
-	for i, err := range []error{err1, err2, err3, b.ScanReceipts(1, 0, 1, nil), b.SkimReceipts(1, 1, nil, nil)} {
+	_, err4 := b.ResultsAt(ledger.Place{Height: 1})
+	_, err5 := b.ResultsAt(ledger.FirstPlace(1))
+	for i, err := range []error{err1, err2, err3, err4, err5, b.ScanReceipts(1, 0, 1, nil), b.SkimReceipts(1, 1, nil, nil)} {
 		if !errors.Is(err, feed.ErrNotKept) {
 			t.Errorf("read %d: %v", i, err)
 		}

@@ -49,7 +49,7 @@ func (b *Backend) ResultsAt(at ledger.Place) (*feed.BlockResults, error) {
 	}
 	receipt, err := b.Index.ReceiptAt(at)
 	if err != nil || receipt == nil {
-		return nil, err
+		return nil, cmp.Or(err, b.checkRetained(at.Height))
 	}
 	return &feed.BlockResults{
 		Height: at.Height, Hash: receipt.BlockHash, Time: receipt.BlockTime,
@@ -64,11 +64,11 @@ func (b *Backend) ownEvents(height ledger.Height) (*feed.BlockResults, error) {
 	}
 	events, err := b.Index.BlockEvents(height)
 	if err != nil || len(events) == 0 {
-		return nil, err
+		return nil, cmp.Or(err, b.checkRetained(height))
 	}
 	block, err := b.Index.Block(height)
 	if err != nil || block == nil {
-		return nil, err
+		return nil, cmp.Or(err, b.checkRetained(height))
 	}
 	return &feed.BlockResults{Height: height, Hash: block.Hash, Time: block.Time, Receipts: []*wire.Receipt{}, Events: events}, nil
 }
