@@ -209,3 +209,9 @@ func TestRetainedHistoryIsListedWhilePruningRuns(t *testing.T) {
 		t.Errorf("the next page is %s, %+v", a.Result, a.Error)
 	}
 }
+
+func TestPruningDuringACallDoesNotShowABoundKeyThatAStrangerHasHistory(t *testing.T) {
+	k := newBank(t)
+	k.harness = newHarnessOver(t, k.options, k.node, prunedResults{k.node})
+	k.fails("notPermitted", bob, "ledger_getHistory", map[string]any{"account": k.shop})
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -123,7 +124,9 @@ func (a *API) wasOwnHold(b *apikey.Binding, id crypto.Address) (bool, error) {
 		return false, err
 	}
 	results, err := a.node.ResultsAt(first[0])
-	if err != nil || results == nil {
+	if errors.Is(err, feed.ErrNotKept) { // pruned just now; the error would reveal that a stranger's address had an event
+		return false, nil
+	} else if err != nil || results == nil {
 		return false, err
 	}
 	own := func(e ledger.Event) bool {
