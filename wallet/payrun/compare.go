@@ -173,7 +173,7 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourc
 		if same := drafted[key]; len(same) > 0 && isDraft { // the sources have this payment, and only the draft has its texts
 			c.message, c.invoice, drafted[key] = same[0].message, same[0].invoice, same[1:]
 		} else {
-			sources.add(from, c)
+			sources.add(from, c, len(same) > 0)
 		}
 	}
 	return failure
@@ -185,7 +185,7 @@ func (s *search) addSource(part draftPart, sources sourceIndex, payer crypto.Add
 	for _, p := range part.payments {
 		if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
 			c := s.attribute(&candidate{p, part.origin}, payer)
-			sources.add(part.source, c)
+			sources.add(part.source, c, false)
 			added = append(added, c)
 		}
 	}

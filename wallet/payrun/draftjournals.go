@@ -55,14 +55,19 @@ type draftSearch struct {
 	waiting []int                // the rows whose search continues
 	exact   map[int]bool         // those for which only an equal payment is still wanted
 	wanted  map[fingerprint]bool // their fingerprints
-	// firstPaid is zero in the first search. The second one is for the rows without a reference, and reads only expired drafts.
+	// firstPaid is zero in the first search. The second one is for the rows of needsOldFile, and reads only expired drafts.
 	firstPaid time.Time
 }
 
 // journaledDrafts returns the payer's journaled drafts that resemble the rows of body, and have not failed.
 func (s *search) journaledDrafts(ctx context.Context, j *Journals, body *ledger.Body, firstPaid time.Time) (parts []draftPart, err error) {
 	d := &draftSearch{search: s, body: body, exact: map[int]bool{}, firstPaid: firstPaid}
-	d.waitFor(slices.DeleteFunc(s.AllRows(), func(row int) bool { return s.lacksReference(row) == firstPaid.IsZero() }))
+	d.waitFor(slices.DeleteFunc(s.AllRows(), func(row int) bool {
+		if firstPaid.IsZero() {
+			return s.lacksReference(row)
+		}
+		return !needsOldFile(s.leg(row))
+	}))
 	journals, err := s.draftJournals(j)
 	if err != nil {
 		return nil, err
@@ -89,6 +94,9 @@ func (s *draftSearch) waitFor(rows []int) {
 		if !s.exact[row] {
 			list = appendFingerprints(list, s.leg(row))
 		}
+		if !s.firstPaid.IsZero() {
+			list = appendGarbledFingerprint(list, s.leg(row))
+		}
 		for _, f := range list {
 			s.wanted[f] = true
 		}
@@ -105,7 +113,7 @@ func (s *draftSearch) endSearches(part *draftPart) {
 		p.Leg = s.assets.canonical(p.Leg)
 		references.add(&candidate{payment: p})
 		byAmount.add(&candidate{payment: p})
-		equal[exactKey(p.Leg)] = part.origin.countsAsOld(p.Leg, s.firstPaid)
+		equal[exactKey(p.Leg)] = hasReference(p.Leg) || part.origin.countsAsOld(s.firstPaid)
 	}
 	narrowed := len(s.exact)
 	waiting := slices.DeleteFunc(s.waiting, func(index int) bool {
@@ -172,7 +180,9 @@ func (s *draftSearch) read(ctx context.Context, file draftJournal) (*draftPart, 
 	}
 	expired := s.expiredBeforePeriod(h.Draft.ValidUntil)
 	part.payments = slices.DeleteFunc(h.payments(nil, legsOf(h.Draft)...), func(p payment) bool {
-		return !s.canMatch(s.assets.canonical(p.Leg), expired) || expired && !s.wantsAny(appendAllFingerprints(nil, p.Leg))
+		p.Leg = s.assets.canonical(p.Leg)
+		searched := !s.firstPaid.IsZero() && s.references().find(p, anyAmount) != nil // by the first search
+		return searched || !s.canMatch(p.Leg, expired) || expired && !s.wantsAny(appendAllFingerprints(nil, p.Leg))
 	})
 	if len(part.payments) == 0 || part.slot == slotOf(body) {
 		return nil, nil

@@ -61,7 +61,7 @@ func TestRecurringRowIsSearchedOnlyUntilItsLatestOldPayment(t *testing.T) {
 	o, dir := &oldOutcomes{office: newOffice(t), outcomes: map[ledger.Nonce]wire.Outcome{}}, t.TempDir()
 	ages := map[crypto.Hash]int{}
 	for age := 1; age <= 9; age++ { // in weeks
-		p, at := o.plan("RENT", "", fmt.Sprint("INV-", age), "POWER"), time.Now().AddDate(0, 0, -7*age)
+		p, at := o.plan("RENT", "", fmt.Sprint("INV-", age), "POWER", fmt.Sprint("MÃ¼ller ", age)), time.Now().AddDate(0, 0, -7*age)
 		p.Rows[3].Amount = ledger.NewAmount(uint64(max(7-age, age-5))) // it equals the checked rows only in the sixth week
 		body := ledger.Body{Sender: p.Payer, Nonce: ledger.Nonce(age), ValidUntil: ledger.UnixTime(at.Unix() + 60), Op: p.Transfer(p.AllRows())}
 		must(0, RecordDraft(o, dir, p, body))
@@ -95,6 +95,8 @@ func TestRecurringRowIsSearchedOnlyUntilItsLatestOldPayment(t *testing.T) {
 	expect("[[] []]", 0, "", "INV-10")
 	expect("[[2] [5]]", 3, "", "INV-5")
 	expect("[[6 2] [2]]", 5, "POWER", "")
+	expect("[[3] [3] []]", 4, "INV-3", "Müller 3", "Müller 4")
+	expect("[[]]", 0, "Müller 3")
 	o.outcomes[2] = wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonNotRetained}
 	expect("[[2]]", 2, "RENT")
 }

@@ -14,7 +14,7 @@ import (
 // becomes MÃ¼ller. Either the row or the earlier payment can be the garbled one.
 
 // matchGarbled marks the rows that repeat a payment in that way. That is no proof, so the row stops the run and is never skipped.
-func matchGarbled(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
+func matchGarbled(plan Plan, rows []int, candidates []*candidate, as evidence, matches map[int]match) {
 	index := map[ledger.Leg]*candidate{}
 	for _, c := range candidates {
 		own, _ := garbledKeys(c.Leg)
@@ -27,27 +27,37 @@ func matchGarbled(plan Plan, rows []int, candidates []*candidate, matches map[in
 		_, equal := garbledKeys(row)
 		for _, key := range equal {
 			if c := index[key]; c != nil && c.Reference != row.Reference {
-				matches[i] = match{candidate: c, evidence: sameAmount, reused: true}
+				matches[i] = match{candidate: c, evidence: as, reused: true}
 			}
 		}
 	}
 }
 
+// canBeGarbled reports whether a leg's reference has a character outside ASCII.
+func canBeGarbled(leg ledger.Leg) bool {
+	return utf8.RuneCountInString(leg.Reference) < len(leg.Reference)
+}
+
 // garbledKeys returns the keys under which to store a leg, and those under which the legs are stored that can differ from it
 // by a wrong encoding. Windows-1252 must have every character of one of the two references, so Март differs from Июнь.
 func garbledKeys(leg ledger.Leg) (own, equal []ledger.Leg) {
-	bytes, err := charmap.Windows1252.NewEncoder().String(leg.Reference)
-	western := err == nil
-	if western && bytes == leg.Reference { // ASCII
+	const anyScript, westernOnly = '\uFFFD', '\uFFFC'
+	if !canBeGarbled(leg) {
 		return nil, nil
-	} else if western && utf8.ValidString(bytes) {
+	}
+	bytes, err := charmap.Windows1252.NewEncoder().String(leg.Reference)
+	if err != nil {
+		return []ledger.Leg{masked(leg, anyScript)}, []ledger.Leg{masked(leg, westernOnly)}
+	}
+	readings := []ledger.Leg{leg}
+	if utf8.ValidString(bytes) { // which can be chance, as for ÓŁ in Windows-1250
 		leg.Reference = bytes
+		readings = append(readings, leg)
 	}
-	anyScript, westernOnly := masked(leg, '\uFFFD'), masked(leg, '\uFFFC')
-	if western {
-		return []ledger.Leg{anyScript, westernOnly}, []ledger.Leg{anyScript}
+	for _, leg := range readings {
+		own, equal = append(own, masked(leg, anyScript), masked(leg, westernOnly)), append(equal, masked(leg, anyScript))
 	}
-	return []ledger.Leg{anyScript}, []ledger.Leg{westernOnly}
+	return own, equal
 }
 
 // masked replaces each character of a leg's reference that is not ASCII with a placeholder.

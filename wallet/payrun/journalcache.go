@@ -57,10 +57,19 @@ func appendExactFingerprints(list []fingerprint, leg ledger.Leg) []fingerprint {
 	return list
 }
 
-// appendAllFingerprints appends both kinds of fingerprints, which a search for old payments needs.
+// appendGarbledFingerprint appends a fingerprint that equal payments share if their references are not ASCII.
+func appendGarbledFingerprint(list []fingerprint, leg ledger.Leg) []fingerprint {
+	if !canBeGarbled(leg) {
+		return list
+	}
+	sum := sha256.Sum256(append(leg.To[:], "?"+leg.Amount.String()...))
+	return append(list, fingerprint(sum[:]))
+}
+
+// appendAllFingerprints appends every kind of fingerprint, as a search for old payments needs.
 func appendAllFingerprints(list []fingerprint, legs ...ledger.Leg) []fingerprint {
 	for _, leg := range legs {
-		list = appendExactFingerprints(appendFingerprints(list, leg), leg)
+		list = appendGarbledFingerprint(appendExactFingerprints(appendFingerprints(list, leg), leg), leg)
 	}
 	return list
 }

@@ -26,6 +26,7 @@ type olderSearch struct {
 	found    referenceIndex
 	byAmount amountIndex
 	equal    map[ledger.Leg]*candidate // the payments without a reference, by searchKey
+	garbled  []*candidate              // the payments whose references can be garbled
 	// firstPaid is zero unless other rows show that the file has been paid. The cache cannot shorten such a search.
 	firstPaid time.Time
 }
@@ -59,6 +60,9 @@ func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time)
 		leg := s.payment(row).Leg
 		o.want(searchKey(leg), appendFingerprints(nil, leg))
 		o.want(exactKey(leg), appendExactFingerprints(nil, leg))
+		if !firstPaid.IsZero() {
+			o.want(exactKey(leg), appendGarbledFingerprint(nil, leg))
+		}
 	}
 	slices.SortFunc(s.journals, func(a, b journalFile) int { return b.ModTime().Compare(a.ModTime()) })
 	for _, file := range s.journals {
@@ -212,6 +216,9 @@ func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypt
 }
 
 func (o *olderSearch) collect(c *candidate) {
+	if canBeGarbled(c.Leg) && c.countsAsOld(o.firstPaid) {
+		o.garbled = append(o.garbled, c)
+	}
 	if hasReference(c.Leg) {
 		o.found.add(c)
 		o.byAmount.add(c)

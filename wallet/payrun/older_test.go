@@ -120,6 +120,25 @@ func TestTopUpsOfAnInvoiceDoNotHideTheOtherRowsOfItsFile(t *testing.T) {
 	}
 }
 
+func TestEqualInstalmentDoesNotHideTheOtherRowsOfItsFile(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("INV-1", ""), 50, 2)
+	o.pay(file, Stop, map[Status]int{Paid: 2})
+	o.age()
+	o.pay(withAmounts(o.plan("INV-1"), 50), Repeat, map[Status]int{Paid: 1})
+	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 1)
+}
+
+func TestOldFileListsItsGarbledRowsToo(t *testing.T) {
+	o, hour := newOffice(t), ReviewOptions{Period: time.Hour}
+	o.pay(withAmounts(o.plan("INV-1", "MÃ¼ller 7"), 1, 2), Stop, map[Status]int{Paid: 2})
+	o.age()
+	for range 2 { // without and with the cache
+		o.wantReused(withAmounts(o.plan("INV-1", "Müller 7", "Müller 8"), 1, 2, 2), hour, 0, 1)
+	}
+	o.wantReused(withAmounts(o.plan("INV-2", "Müller 7"), 1, 2), hour) // nothing shows that this file is old
+}
+
 // spreadPayments dates the payments of each aged journal two hours apart, from the start of its run.
 func (o *office) spreadPayments() {
 	for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) {

@@ -3,6 +3,7 @@ package payrun
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -97,9 +98,10 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		return nil
 	}
 	if s.options.Recurring {
-		matchGarbled(s.Plan, rows, s.candidates, matches) // such a row is an equal payment within the period
+		matchGarbled(s.Plan, rows, s.candidates, sameAmount, matches) // such a row is an equal payment within the period
 		return nil
 	}
+	duplicates := slices.DeleteFunc(slices.Clone(rows), func(row int) bool { return !matches[row].isDuplicate() || s.lacksReference(row) })
 	rows = undecided(rows, matches)
 	interrupted := s.rowsOfUnfinishedRuns()
 	var continued, others []int
@@ -113,7 +115,7 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	// An unfinished run can have paid only some of a bill's line items. Its edited file must still pay the others.
 	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
 	matchOtherAmounts(s.Plan, others, s.candidates, matches)
-	matchGarbled(s.Plan, others, s.candidates, matches)
+	matchGarbled(s.Plan, others, s.candidates, sameAmount, matches)
 	// A row without a reference is usually a wage, unless the user skips paid rows and no unfinished run explains that.
 	continued = slices.DeleteFunc(continued, s.lacksReference)
 	rows = slices.Concat(continued, others)
@@ -123,12 +125,31 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	if err := s.matchOlder(ctx, rows, time.Time{}, matches); err != nil {
 		return err
 	}
-	// If the run stops at old rows anyway, it must list all of them, because the user deletes only those that are listed.
-	if from := firstPaid(matches); !from.IsZero() {
-		return s.matchOlder(ctx, slices.DeleteFunc(others, func(row int) bool { return !s.lacksReference(row) }), from, matches)
+	return s.matchRestOfOldFile(ctx, others, duplicates, matches)
+}
+
+// matchRestOfOldFile marks the rows that no reference identifies, if other rows show that the file was paid before the period.
+// The run must list all of its old rows, because the user deletes only those that are listed. A duplicate can show that too,
+// because its recent payment can be a second instalment.
+func (s *search) matchRestOfOldFile(ctx context.Context, rows, duplicates []int, matches map[int]match) error {
+	rows = slices.DeleteFunc(undecided(rows, matches), func(row int) bool { return !needsOldFile(s.leg(row)) })
+	if len(rows) == 0 {
+		return nil
+	}
+	earlier := map[int]match{}
+	if err := s.matchOlder(ctx, duplicates, time.Time{}, earlier); err != nil {
+		return err
+	}
+	all := maps.Clone(matches)
+	maps.Copy(all, earlier)
+	if from := firstPaid(all); !from.IsZero() {
+		return s.matchOlder(ctx, rows, from, matches)
 	}
 	return nil
 }
+
+// needsOldFile reports whether a row can repeat an old payment that only the other rows of its file reveal.
+func needsOldFile(leg ledger.Leg) bool { return !hasReference(leg) || canBeGarbled(leg) }
 
 // matchOlder marks those of the given rows for which findOlder finds a payment. An equal payment replaces a recent one with
 // another amount, such as a top-up, because only the equal one shows when the file was paid.
@@ -147,6 +168,7 @@ func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time
 			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
 		}
 	}
+	matchGarbled(s.Plan, rows, older.garbled, beforePeriod, matches)
 	return nil
 }
 

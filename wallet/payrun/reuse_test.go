@@ -121,7 +121,8 @@ func TestReferencePaidInAWrongEncodingStopsTheCorrectedFile(t *testing.T) {
 }
 
 func TestReferenceInAWrongEncodingStopsWhicheverIsPaidFirst(t *testing.T) {
-	for _, pair := range [][2]string{{"Łódź-1", "£ódŸ-1"}, {"Müller 7", "MÃ¼ller 7"}, {"MÃ¼ller 7", "Müller 7"}, {"Март", "ÐœÐ°Ñ€Ñ‚"}} {
+	for _, pair := range [][2]string{{"Łódź-1", "£ódŸ-1"}, {"Müller 7", "MÃ¼ller 7"}, {"MÃ¼ller 7", "Müller 7"}, {"Март", "ÐœÐ°Ñ€Ñ‚"},
+		{"SPÓ£KA-1", "SPÓŁKA-1"}, {"PODRÓŻ 7", "PODRÓ¯ 7"}} { // the last two are valid UTF-8 by chance
 		t.Run(pair[1], func(t *testing.T) {
 			o := newOffice(t)
 			transfer(o.signer, supplier, 1, pair[0])

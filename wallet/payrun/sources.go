@@ -144,10 +144,11 @@ func newSourceIndex(p Plan) sourceIndex {
 	return x
 }
 
-func (x sourceIndex) add(s source, c *candidate) {
+// add adds a payment. isCopy means that the source already has another version of it, so that it does not count again.
+func (x sourceIndex) add(s source, c *candidate, isCopy bool) {
 	keys, _ := ruleKeys(c.payment)
 	for _, key := range keys {
-		if sources := x[key]; sources != nil {
+		if sources := x[key]; sources != nil && !(isCopy && sources[s].count > 0) {
 			sources[s] = keyedPayments{cmp.Or(sources[s].first, c), sources[s].count + 1}
 		}
 	}
@@ -187,9 +188,10 @@ func (x sourceIndex) matchesOf(p Plan, firstPaid time.Time, payerOf func(row int
 	return all
 }
 
-// countsAsOld reports whether a payment from before the period can match a row, given the result of firstPaid.
-func (o origin) countsAsOld(row ledger.Leg, firstPaid time.Time) bool {
-	return hasReference(row) || !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
+// countsAsOld reports whether a payment from before the period can match a row that no reference identifies, given the result
+// of firstPaid.
+func (o origin) countsAsOld(firstPaid time.Time) bool {
+	return !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
 }
 
 // matches returns the matches of a row.
@@ -204,7 +206,8 @@ func (x sourceIndex) matches(row payment, from crypto.Address, firstPaid time.Ti
 	for _, key := range keys {
 		for s, payments := range x[key] {
 			m, applies := key.rule.match(row, payments.first, s.old)
-			if !applies || s.old && !m.countsAsOld(row.Leg, firstPaid) {
+			identified := hasReference(row.Leg) && key.rule != byGarbledReference
+			if !applies || s.old && !identified && !m.countsAsOld(firstPaid) {
 				continue
 			}
 			if other, exists := bySlot[s.slot]; !exists || s.rank < other.rank {
@@ -232,8 +235,8 @@ func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool)
 	switch {
 	case r == byInvoiceText:
 		return match{candidate: c, evidence: sameInvoice}, !old
-	case r == byGarbledReference:
-		return match{candidate: c, evidence: sameAmount, reused: true}, !old
+	case r == byGarbledReference && !old:
+		return match{candidate: c, evidence: sameAmount, reused: true}, true
 	case r == byReference:
 		return match{candidate: c, evidence: otherAmount, reused: true}, true
 	case old:
@@ -246,7 +249,7 @@ func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool)
 
 // canMatch reports whether a rule or a warning can apply to a leg. It excludes most of the payrolls from before the period.
 func (s *search) canMatch(leg ledger.Leg, old bool) bool {
-	if old && hasReference(leg) {
+	if old && !needsOldFile(leg) {
 		return s.references().find(payment{Leg: leg}, anyAmount) != nil
 	}
 	return s.resembles(leg)
