@@ -82,6 +82,11 @@ func (p *page) Replaceable() []draft {
 	})
 }
 
+// CanReplace reports whether a draft is in Replaceable.
+func (p *page) CanReplace(id crypto.Hash) bool {
+	return slices.ContainsFunc(p.Replaceable(), func(d draft) bool { return d.ID == id })
+}
+
 func (d draft) sharesNonce(other draft) bool {
 	return d.holds(other.File.Body.Sender, other.File.Body.Nonce)
 }
@@ -130,6 +135,9 @@ func (p *page) postUpload(r *http.Request, d draft) (draft, error) {
 		return p.draftUpload(file, body, &same)
 	}
 	same.notice = url.Values{"uploaded": {"before"}}
+	if noOld == nil { // a repeat must still replace that draft, or the upload would return it
+		same.notice.Set("replaces", old.ID.String())
+	}
 	return same, nil
 }
 

@@ -319,5 +319,34 @@ func TestFileOfAWithdrawnDraftIsOfferedAsItsReplacement(t *testing.T) {
 	f := newFixture(t)
 	first := f.uploaded(f.csv("1.00,A-1,"), "")
 	f.request("POST", first+"/withdraw", "")
-	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "To pay the file once"), "as a repeat")
+	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "this draft's replacement"), "as a repeat")
+	f.uploaded(f.csv("1.50,A-1,"), "replaces="+path.Base(first))
+	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "withdraw that draft first"), "this draft's replacement")
+}
+
+func TestLinksLeadFromAWithdrawnRepeatToItsReplacement(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,")
+	paid := f.uploaded(file, "")
+	f.pay(paid)
+	withdrawn := f.expect(f.repeat(paid, file, "repeats="+path.Base(paid)), http.StatusSeeOther, "").url
+	f.request("POST", withdrawn+"/withdraw", "")
+	replaces := "replaces=" + path.Base(withdrawn)
+	notice := f.expect(f.upload(file, replaces), http.StatusSeeOther, "").url
+	f.expect(f.request("GET", notice, ""), http.StatusOK, "/upload?same="+path.Base(paid)+"&"+replaces)
+	// With another expiry, the replacement differs from the withdrawn draft even within one second.
+	created := f.expect(f.repeat(paid, file, "days=7&repeats="+path.Base(paid)+"&"+replaces), http.StatusSeeOther, "").url
+	if created == withdrawn || f.file(created).Body.Nonce != f.file(withdrawn).Body.Nonce {
+		t.Errorf("%s does not replace %s", created, withdrawn)
+	}
+}
+
+func TestPaidCopyOfADraftCountsAsOnePayment(t *testing.T) {
+	f := newFixture(t)
+	d := f.uploaded(f.csv("1.00,A-1,"), "")
+	copied := f.file(d)
+	copied.Body.ValidUntil += 60
+	f.payOutside(copied)
+	eventually(t, "finished", func() bool { f.request("GET", d, ""); return f.stored(f.file(d)).Outcome != "" })
+	f.lacks(f.expect(f.upload(f.csv("1.00,A-1,", "2.00,B-1,"), ""), http.StatusConflict, "line 2"), "similar payments")
 }
