@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sys/unix"
 
@@ -34,19 +35,20 @@ func BenchmarkDeposits(b *testing.B) {
 		m.compare(b, "pay", func(k *paymentKind) { m.payFile(k) })
 		m.compare(b, "pay-atomic", func(k *paymentKind) { m.payFile(k, "--atomic") })
 		m.compare(b, "go-batch", m.payBatch)
-		for _, k := range m.kinds { // so that the reads can also run alone
-			m.payBatch(k)
-		}
+		m.compare(b, "ethereum", m.payEthereum)
+		m.prepareReads()
 		m.compare(b, "simulate", func(k *paymentKind) {
 			m.Answers(0, Ask("ledger_simulate", ledger.Body{Sender: k.payer.Address(), Nonce: ledger.Nonce(k.batch.Nonce + 1), Op: m.batch(k)}))
 		})
 		m.compare(b, "receipt", func(k *paymentKind) { m.Answers(0, Ask("ledger_getReceipt", k.batch.Hash)) })
 		m.compare(b, "logs", func(k *paymentKind) { m.Answers(0, Ask("eth_getLogs", map[string]any{"blockHash": k.batch.BlockHash})) })
+		m.readDeposits(b)
 
 		m.explorer.Start([]string{m.RPC(0).URL()}, "--reconcile", "0")
 		m.explorer.CaughtUp(b)
 		m.compare(b, "transaction-page", func(k *paymentKind) { m.explorer.Page("/transactions/" + k.batch.Hash.String()) })
 		m.compare(b, "legs-csv", func(k *paymentKind) { m.explorer.Page("/api/v1/transactions/" + k.batch.Hash.String() + "/legs.csv") })
+		m.readExplorer(b)
 		m.explorer.Stop()
 	}
 }
@@ -54,20 +56,24 @@ func BenchmarkDeposits(b *testing.B) {
 // market is a network on which one account pays in a plain asset, and another pays the same payees at another bank.
 type market struct {
 	*Network
-	explorer *Explorer
-	client   *client.Client
-	home     string // of the commands
-	payees   []crypto.Address
-	kinds    []*paymentKind
-	rows     int // in each file or batch
-	invoices int // so far
+	explorer  *Explorer
+	client    *client.Client
+	home      string // of the commands
+	payees    []crypto.Address
+	kinds     []*paymentKind
+	bank      *Bank // the payer's
+	rows      int   // in each file or batch
+	invoices  int   // so far
+	proposals int   // so far
+	choices   int   // of the chooser, so far
 }
 
 type paymentKind struct {
 	name  string
 	payer client.Signer
 	asset crypto.Address
-	batch *wire.Receipt // the latest one
+	batch *wire.Receipt  // the latest one
+	hold  crypto.Address // the latest one
 }
 
 func newMarket(b *testing.B) *market {
@@ -76,7 +82,7 @@ func newMarket(b *testing.B) *market {
 		payees = append(payees, fmt.Sprint("payee ", i))
 	}
 	m := &market{home: b.TempDir(), Network: New(b, 1, Options{
-		People:  append([]string{"plain", "banks"}, payees...),
+		People:  append([]string{"plain", "banks", chooser}, payees...),
 		Genesis: func(g *ledger.Genesis) { g.Protocol = ledger.ProtocolDeposits },
 		Config:  func(_ int, c *config.Config) { c.Consensus.HeartbeatInterval = time.Hour },
 	})}
@@ -90,21 +96,16 @@ func newMarket(b *testing.B) *market {
 	paying, receiving := m.FoundBank("EURA"), m.FoundBank("EURB")
 	paying.AddReserve(funds)
 	paying.Open("banks", funds)
-	var group errgroup.Group
-	group.SetLimit(50)
 	for _, name := range payees {
-		issuer, payee := client.NewLocalSigner(ledgertest.Key(receiving.issuer)), client.NewLocalSigner(ledgertest.Key(name))
-		m.payees = append(m.payees, payee.Address())
-		group.Go(func() error {
-			approve := &ledger.ApproveHolder{Asset: receiving.Asset, Account: payee.Address()}
-			_, err := m.client.Pay(b.Context(), issuer.Address(), approve, client.PayOptions{}, issuer)
-			if err == nil {
-				_, err = m.client.Pay(b.Context(), payee.Address(), &ledger.ChooseDeposit{Asset: receiving.Asset}, client.PayOptions{}, payee)
-			}
-			return err
-		})
+		m.payees = append(m.payees, ledgertest.Address(name))
 	}
-	m.must(group.Wait())
+	m.applyAll(len(payees), func(i int) (ledger.Operation, string) {
+		return &ledger.ApproveHolder{Asset: receiving.Asset, Account: m.payees[i]}, receiving.issuer
+	})
+	m.applyAll(len(payees), func(i int) (ledger.Operation, string) {
+		return &ledger.ChooseDeposit{Asset: receiving.Asset}, payees[i]
+	})
+	m.bank = paying
 	m.kinds = []*paymentKind{{name: "plain", asset: paying.reserveAsset()}, {name: "banks", asset: paying.Asset}}
 	for _, k := range m.kinds {
 		key := ledgertest.Key(k.name)
@@ -115,19 +116,43 @@ func newMarket(b *testing.B) *market {
 	return m
 }
 
+// applyAll applies operations concurrently. next returns an operation and the name of its sender.
+func (m *market) applyAll(count int, next func(i int) (ledger.Operation, string)) {
+	var group errgroup.Group
+	group.SetLimit(50)
+	for i := range count {
+		op, name := next(i)
+		sender := client.NewLocalSigner(ledgertest.Key(name))
+		group.Go(func() error {
+			_, err := m.client.Pay(m.t.Context(), sender.Address(), op, client.PayOptions{}, sender)
+			return err
+		})
+	}
+	m.must(group.Wait())
+}
+
 // compare runs a benchmark that reports a task's mean CPU time for each kind of payment.
 func (m *market) compare(b *testing.B, name string, task func(*paymentKind)) {
-	b.Run(fmt.Sprintf("%s/rows=%d", name, m.rows), func(b *testing.B) {
+	m.measure(b, fmt.Sprintf("%s/rows=%d", name, m.rows), m.kinds, task)
+}
+
+// measureAlone runs a benchmark of a task that does not depend on the kind of payment.
+func (m *market) measureAlone(b *testing.B, name string, task func()) {
+	m.measure(b, name, []*paymentKind{{name: "cpu"}}, func(*paymentKind) { task() })
+}
+
+func (m *market) measure(b *testing.B, name string, kinds []*paymentKind, task func(*paymentKind)) {
+	b.Run(name, func(b *testing.B) {
 		defer func(parent testing.TB) { m.t = parent }(m.t)
 		m.t = b // a failure must end this benchmark, not its parent
 		spent := map[string]time.Duration{}
 		for b.Loop() {
-			for _, kind := range m.kinds {
+			for _, kind := range kinds {
 				before := m.cpuTime()
 				task(kind)
 				spent[kind.name] += m.cpuTime() - before
 			}
-			slices.Reverse(m.kinds)
+			slices.Reverse(kinds)
 		}
 		b.ReportMetric(0, "ns/op")
 		for name, total := range spent {
@@ -168,6 +193,31 @@ func (m *market) payBatch(k *paymentKind) {
 	var err error
 	k.batch, err = m.client.Pay(m.t.Context(), k.payer.Address(), m.batch(k), client.PayOptions{}, k.payer)
 	m.must(err)
+}
+
+// payEthereum pays each row with an ERC-20 transfer, and checks its receipt.
+func (m *market) payEthereum(k *paymentKind) {
+	var nonce hexutil.Uint64
+	m.Read(0, &nonce, Ask("eth_getTransactionCount", k.payer.Address(), "pending"))
+	for legs := range slices.Chunk(m.batch(k).Legs, 30) {
+		var hashes []crypto.Hash
+		for _, leg := range legs {
+			tx := ledgertest.EthereumInner(m.client.Network(), ledger.EnvelopeDynamicFee, ledger.Nonce(nonce), leg.To, leg.Asset, leg.Amount)
+			var hash crypto.Hash
+			m.Read(0, &hash, Ask("eth_sendRawTransaction", hexutil.Bytes(ledgertest.EthereumRaw(m.client.Network(), ledgertest.Key(k.name), tx))))
+			hashes = append(hashes, hash)
+			nonce++
+		}
+		for _, hash := range hashes {
+			m.Until("the Ethereum transaction has succeeded", func() error {
+				var receipt struct{ Status string }
+				if m.Read(0, &receipt, Ask("eth_getTransactionReceipt", hash)); receipt.Status != "0x1" {
+					return fmt.Errorf("%s has the status %q", hash, receipt.Status)
+				}
+				return nil
+			})
+		}
+	}
 }
 
 func (m *market) payFile(k *paymentKind, flags ...string) {
