@@ -95,7 +95,8 @@ func TestRecurringRowIsSearchedOnlyUntilItsLatestOldPayment(t *testing.T) {
 	expect("[[] []]", 0, "", "INV-10")
 	expect("[[2] [5]]", 3, "", "INV-5")
 	expect("[[6 2] [2]]", 5, "POWER", "")
-	expect("[[3] [3] []]", 4, "INV-3", "Müller 3", "Müller 4")
+	expect("[[3] [3] []]", 2, "INV-3", "Müller 3", "Müller 4")
+	expect("[[9] []]", 1, "INV-9", "Müller 10")
 	expect("[[]]", 0, "Müller 3")
 	o.outcomes[2] = wire.Outcome{Outcome: wire.OutcomeUnknown, Reason: wire.ReasonNotRetained}
 	expect("[[2]]", 2, "RENT")

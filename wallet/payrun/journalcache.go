@@ -22,7 +22,7 @@ const (
 	indexSuffix = ".index"
 	draftSuffix = ".draft"
 	// cacheVersion must change whenever the format or a fingerprint does, including the forms of references.
-	cacheVersion    = "5 " + unicode.Version
+	cacheVersion    = "6 " + unicode.Version
 	fingerprintSize = 8
 	// maxCacheFileBytes holds over a million payments, far more than one run signs.
 	maxCacheFileBytes = 64 << 20
@@ -57,12 +57,13 @@ func appendExactFingerprints(list []fingerprint, leg ledger.Leg) []fingerprint {
 	return list
 }
 
-// appendGarbledFingerprint appends a fingerprint that equal payments share if their references are not ASCII.
+// appendGarbledFingerprint appends a fingerprint that equal payments share if their references differ only outside ASCII.
 func appendGarbledFingerprint(list []fingerprint, leg ledger.Leg) []fingerprint {
 	if !canBeGarbled(leg) {
 		return list
 	}
-	sum := sha256.Sum256(append(leg.To[:], "?"+leg.Amount.String()...))
+	const removed = -1
+	sum := sha256.Sum256(append(leg.To[:], "?"+leg.Amount.String()+" "+masked(leg, removed).Reference...))
 	return append(list, fingerprint(sum[:]))
 }
 

@@ -120,13 +120,14 @@ func TestTopUpsOfAnInvoiceDoNotHideTheOtherRowsOfItsFile(t *testing.T) {
 	}
 }
 
-func TestEqualInstalmentDoesNotHideTheOtherRowsOfItsFile(t *testing.T) {
+// An equal instalment looks like this month's rent, so it cannot show that a file is old.
+func TestWageThatIsAppendedToAPaidRentIsNotTakenForLastMonths(t *testing.T) {
 	o := newOffice(t)
-	file := withAmounts(o.plan("INV-1", ""), 50, 2)
+	file := withAmounts(o.plan("RENT", ""), 50, 2)
 	o.pay(file, Stop, map[Status]int{Paid: 2})
 	o.age()
-	o.pay(withAmounts(o.plan("INV-1"), 50), Repeat, map[Status]int{Paid: 1})
-	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 1)
+	o.pay(withAmounts(o.plan("RENT"), 50), Repeat, map[Status]int{Paid: 1})
+	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip})
 }
 
 func TestOldFileListsItsGarbledRowsToo(t *testing.T) {

@@ -115,9 +115,6 @@ type match struct {
 	reused   bool // the row is a Reuse
 }
 
-// isDuplicate is false for the zero match.
-func (m match) isDuplicate() bool { return m.candidate != nil && m.evidence == sameReference }
-
 // describe returns a sentence about the payment that the given row may repeat.
 func (m match) describe(row payment) string {
 	reference := "no reference"

@@ -3,7 +3,6 @@ package payrun
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -19,7 +18,7 @@ import (
 // the file's other paid rows.
 type Reuse struct {
 	Row int
-	// EqualAt is the time of the earlier payment if a longer period would make the row its duplicate, and otherwise zero.
+	// EqualAt is the time of the earlier payment if that has the row's amount and is before the period, and otherwise zero.
 	EqualAt time.Time
 	// Garbled reports that the references differ by a wrong encoding, which ReviewOptions.Recurring does not allow.
 	Garbled bool
@@ -101,7 +100,6 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		matchGarbled(s.Plan, rows, s.candidates, sameAmount, matches) // such a row is an equal payment within the period
 		return nil
 	}
-	duplicates := slices.DeleteFunc(slices.Clone(rows), func(row int) bool { return !matches[row].isDuplicate() || s.lacksReference(row) })
 	rows = undecided(rows, matches)
 	interrupted := s.rowsOfUnfinishedRuns()
 	var continued, others []int
@@ -125,25 +123,9 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 	if err := s.matchOlder(ctx, rows, time.Time{}, matches); err != nil {
 		return err
 	}
-	return s.matchRestOfOldFile(ctx, others, duplicates, matches)
-}
-
-// matchRestOfOldFile marks the rows that no reference identifies, if other rows show that the file was paid before the period.
-// The run must list all of its old rows, because the user deletes only those that are listed. A duplicate can show that too,
-// because its recent payment can be a second instalment.
-func (s *search) matchRestOfOldFile(ctx context.Context, rows, duplicates []int, matches map[int]match) error {
-	rows = slices.DeleteFunc(undecided(rows, matches), func(row int) bool { return !needsOldFile(s.leg(row)) })
-	if len(rows) == 0 {
-		return nil
-	}
-	earlier := map[int]match{}
-	if err := s.matchOlder(ctx, duplicates, time.Time{}, earlier); err != nil {
-		return err
-	}
-	all := maps.Clone(matches)
-	maps.Copy(all, earlier)
-	if from := firstPaid(all); !from.IsZero() {
-		return s.matchOlder(ctx, rows, from, matches)
+	// If the run stops at old rows anyway, it must list all of them, because the user deletes only those that are listed.
+	if from := firstPaid(matches); !from.IsZero() {
+		return s.matchOlder(ctx, slices.DeleteFunc(undecided(others, matches), func(row int) bool { return !needsOldFile(s.leg(row)) }), from, matches)
 	}
 	return nil
 }
