@@ -341,6 +341,17 @@ func TestLinksLeadFromAWithdrawnRepeatToItsReplacement(t *testing.T) {
 	}
 }
 
+func TestTwoWithdrawnDraftsOfOneFileDoNotLinkToEachOther(t *testing.T) {
+	f := newFixture(t)
+	file := f.csv("1.00,A-1,")
+	first := f.uploaded(file, "")
+	second := f.expect(f.repeat(first, file, "repeats="+path.Base(first)), http.StatusSeeOther, "").url
+	f.request("POST", first+"/withdraw", "")
+	f.request("POST", second+"/withdraw", "")
+	notice := f.expect(f.upload(file, "replaces="+path.Base(second)), http.StatusSeeOther, "").url
+	f.lacks(f.expect(f.request("GET", notice, ""), http.StatusOK, "until you cancel it. Only if every row"), "this draft's replacement")
+}
+
 func TestPaidCopyOfADraftCountsAsOnePayment(t *testing.T) {
 	f := newFixture(t)
 	d := f.uploaded(f.csv("1.00,A-1,"), "")
