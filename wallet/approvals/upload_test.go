@@ -322,6 +322,7 @@ func TestFileOfAWithdrawnDraftIsOfferedAsItsReplacement(t *testing.T) {
 	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "this draft's replacement"), "as a repeat")
 	f.uploaded(f.csv("1.50,A-1,"), "replaces="+path.Base(first))
 	f.lacks(f.expect(f.request("GET", first+"?uploaded", ""), http.StatusOK, "withdraw that draft first"), "this draft's replacement")
+	f.lacks(f.expect(f.request("GET", first, ""), http.StatusOK, "Another draft replaces it"), "upload the corrected file")
 }
 
 func TestLinksLeadFromAWithdrawnRepeatToItsReplacement(t *testing.T) {
@@ -349,7 +350,7 @@ func TestTwoWithdrawnDraftsOfOneFileDoNotLinkToEachOther(t *testing.T) {
 	f.request("POST", first+"/withdraw", "")
 	f.request("POST", second+"/withdraw", "")
 	notice := f.expect(f.upload(file, "replaces="+path.Base(second)), http.StatusSeeOther, "").url
-	f.lacks(f.expect(f.request("GET", notice, ""), http.StatusOK, "until you cancel it. Only if every row"), "this draft's replacement")
+	f.lacks(f.expect(f.request("GET", notice, ""), http.StatusOK, "wait until this page shows Failed or Cancelled, and upload it again"), "this draft's replacement")
 }
 
 func TestPaidCopyOfADraftCountsAsOnePayment(t *testing.T) {
