@@ -120,14 +120,20 @@ func TestTopUpsOfAnInvoiceDoNotHideTheOtherRowsOfItsFile(t *testing.T) {
 	}
 }
 
-// An equal instalment looks like this month's rent, so it cannot show that a file is old.
-func TestWageThatIsAppendedToAPaidRentIsNotTakenForLastMonths(t *testing.T) {
-	o := newOffice(t)
-	file := withAmounts(o.plan("RENT", ""), 50, 2)
+// An equal instalment looks like this month's rent, so only the file's own journal can show that the file is old.
+func TestEqualInstalmentDoesNotHideTheOtherRowsOfAnUnchangedFile(t *testing.T) {
+	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
+	file, wages := withAmounts(o.plan("INV-1", ""), 50, 2), withAmounts(o.plan(""), 3)
 	o.pay(file, Stop, map[Status]int{Paid: 2})
+	o.pay(wages, Stop, map[Status]int{Paid: 1})
 	o.age()
-	o.pay(withAmounts(o.plan("RENT"), 50), Repeat, map[Status]int{Paid: 1})
-	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip})
+	o.spreadPayments()
+	o.pay(withAmounts(o.plan("INV-1"), 50), Repeat, map[Status]int{Paid: 1})
+	o.wantReused(file, skip, 1)
+	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Recurring: true})
+	o.wantReused(withAmounts(o.plan("INV-1", "", ""), 50, 2, 4), skip) // as if wages were appended to a rent
+	o.wantReused(wages, ReviewOptions{Period: time.Hour})
+	o.wantReused(file, ReviewOptions{Period: -time.Hour}, 0, 1) // both instalments are before the period
 }
 
 func TestOldFileListsItsGarbledRowsToo(t *testing.T) {

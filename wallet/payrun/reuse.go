@@ -3,7 +3,9 @@ package payrun
 import (
 	"cmp"
 	"context"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -124,10 +126,37 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		return err
 	}
 	// If the run stops at old rows anyway, it must list all of them, because the user deletes only those that are listed.
-	if from := firstPaid(matches); !from.IsZero() {
-		return s.matchOlder(ctx, slices.DeleteFunc(undecided(others, matches), func(row int) bool { return !needsOldFile(s.leg(row)) }), from, matches)
+	from, err := s.filePaidSince(matches)
+	if err != nil || from.IsZero() {
+		return err
 	}
-	return nil
+	return s.matchOlder(ctx, slices.DeleteFunc(undecided(others, matches), func(row int) bool { return !needsOldFile(s.leg(row)) }), from, matches)
+}
+
+// filePaidSince is like firstPaid, but also reaches back to the last run of the same file if that was before the period. A later
+// instalment of an invoice would otherwise hide that run. A file without a paid reference, such as a payroll, can be due again.
+func (s *search) filePaidSince(matches map[int]match) (time.Time, error) {
+	from, last := firstPaid(matches), ""
+	for _, file := range s.journals {
+		if strings.HasSuffix(file.path, "-"+filepath.Base(s.journal.path)) && closedAt(file.path).After(closedAt(last)) {
+			last = file.path
+		}
+	}
+	hasPaidReference := false
+	for row, m := range matches {
+		hasPaidReference = hasPaidReference || !s.lacksReference(row) && (m.reused || m.evidence == sameReference)
+	}
+	if !hasPaidReference || last == "" || !closedAt(last).Before(s.review.Since) {
+		return from, nil
+	}
+	h, err := readJournalHeader(last)
+	if err != nil {
+		return from, err
+	}
+	if started := h.Started.Add(-clockMargin); from.IsZero() || started.Before(from) {
+		return started, nil
+	}
+	return from, nil
 }
 
 // needsOldFile reports whether a row can repeat an old payment that only the other rows of its file reveal.
@@ -154,8 +183,10 @@ func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time
 	return nil
 }
 
-// firstPaid returns a time shortly before the run of the oldest equal payment from before the period, or zero if no row has
-// one. The margin covers the difference between this machine's clock and the block time.
+// clockMargin covers the difference between this machine's clock and the block time.
+const clockMargin = time.Hour
+
+// firstPaid returns a time shortly before the run of the oldest equal payment from before the period, or zero if no row has one.
 func firstPaid(matches map[int]match) (first time.Time) {
 	for _, m := range matches {
 		if m.evidence != beforePeriod {
@@ -165,7 +196,7 @@ func firstPaid(matches map[int]match) (first time.Time) {
 		if paid := time.Unix(int64(m.time), 0); !m.pending() && (at.IsZero() || paid.Before(at)) { // a run can skip an earlier payment
 			at = paid
 		}
-		if at = at.Add(-time.Hour); first.IsZero() || at.Before(first) {
+		if at = at.Add(-clockMargin); first.IsZero() || at.Before(first) {
 			first = at
 		}
 	}
