@@ -370,6 +370,34 @@ test("a clerk uploads a file, which is approved and paid once", async () => {
   assert.equal(await balance(), before + 20335n);
 });
 
+test("a withdrawn upload is corrected only once", async () => {
+  const [clerk] = clerks;
+  const upload = async (amount) => {
+    const buffer = Buffer.from(`to,amount,reference\n${supplier.name},${amount},FIX-1\n`);
+    await clerk.page.getByLabel("Payment file").setInputFiles({ name: "bill.csv", mimeType: "text/csv", buffer });
+    await clerk.page.getByLabel("Asset").selectOption({ label: "USD" });
+    await clerk.press("Create draft");
+    return clerk.page.url();
+  };
+  await clerk.open("/upload");
+  const wrong = await upload("7.10");
+  await clerk.page.getByText("Withdraw this draft").click();
+  await clerk.press("Withdraw");
+  await clerk.press("upload the corrected file", "link");
+  const corrected = await upload("7.01");
+  assert.equal(stored(corrected).tx.nonce, stored(wrong).tx.nonce);
+  await clerk.open("/upload");
+  await upload("7.10");
+  await shows(clerk, "another draft replaces it");
+  await audit(clerk, "replaced-upload");
+  await clerk.open(`/upload?replaces=${path.basename(wrong)}`);
+  await upload("7.02");
+  await shows(clerk, "only a withdrawn draft");
+  await audit(clerk, "stale-correction");
+  for (const user of phones.slice(1)) await sign(user, corrected);
+  await reaches(phones[2], "paid");
+});
+
 test("a clerk replaces a key", async () => {
   const [clerk] = clerks;
   await clerk.open("/bank");

@@ -83,8 +83,8 @@ func (p *page) Replaceable() []draft {
 }
 
 // CanReplace reports whether a draft is in Replaceable.
-func (p *page) CanReplace(id crypto.Hash) bool {
-	return slices.ContainsFunc(p.Replaceable(), func(d draft) bool { return d.ID == id })
+func (p *page) CanReplace(id string) bool {
+	return slices.ContainsFunc(p.Replaceable(), func(d draft) bool { return d.ID.String() == id })
 }
 
 func (d draft) sharesNonce(other draft) bool {

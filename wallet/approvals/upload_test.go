@@ -177,7 +177,11 @@ func TestUploadCanReplaceAWithdrawnDraft(t *testing.T) {
 	f.expect(f.request("GET", f.request("GET", link, "").url, ""), http.StatusOK, path.Base(first)+`" selected`)
 	second := f.uploadConcurrently(corrected, replaces)
 	other := f.csv("9.00,Z-9,")
-	f.lacks(f.expect(f.upload(other, replaces), http.StatusConflict, "only a withdrawn draft"), `name="replaces"`)
+	// The form keeps the choice, so that it never takes a new nonce silently.
+	const kept = " selected>A draft that can no longer be replaced"
+	f.expect(f.expect(f.upload(other, replaces), http.StatusConflict, "only a withdrawn draft"), http.StatusConflict, kept)
+	f.expect(f.request("GET", f.request("GET", link, "").url, ""), http.StatusOK, path.Base(first)+`"`+kept)
+	f.lacks(f.request("GET", f.request("GET", uploadPath, "").url, ""), `name="replaces"`)
 	f.uploaded(other, "")
 	f.pay(second)
 	f.waitFor(first, inState("replaced"))
