@@ -136,6 +136,29 @@ func TestEqualInstalmentDoesNotHideTheOtherRowsOfAnUnchangedFile(t *testing.T) {
 	o.wantReused(file, ReviewOptions{Period: -time.Hour}, 0, 1) // both instalments are before the period
 }
 
+func TestInstalmentWithAnotherInvoiceTextDoesNotHideTheOtherRowsOfAnUnchangedFile(t *testing.T) {
+	o := newOffice(t)
+	file, second := withAmounts(o.plan("INV-1", ""), 50, 2), withAmounts(o.plan("INV-1"), 50)
+	file.Rows[0].Invoice, second.Rows[0].Invoice = "aaaa", "bbbb"
+	o.pay(file, Stop, map[Status]int{Paid: 2})
+	o.age()
+	o.spreadPayments()
+	o.pay(second, Repeat, map[Status]int{Paid: 1})
+	o.wantReused(file, ReviewOptions{Period: time.Hour}, 1)
+}
+
+func TestRunFinishesIfAnEditRestoresLastMonthsFile(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("RENT", ""), 50, 2)
+	o.pay(file, Stop, map[Status]int{Paid: 2})
+	o.age()
+	o.spreadPayments()
+	o.recurring, o.send = true, refuseAmount(20)
+	o.pay(withAmounts(o.plan("RENT", ""), 50, 20), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.recurring, o.send = false, nil
+	o.pay(file, Skip, map[Status]int{Skipped: 1, Paid: 1})
+}
+
 func TestOldFileListsItsGarbledRowsToo(t *testing.T) {
 	o, hour := newOffice(t), ReviewOptions{Period: time.Hour}
 	o.pay(withAmounts(o.plan("INV-1", "MÃ¼ller 7"), 1, 2), Stop, map[Status]int{Paid: 2})

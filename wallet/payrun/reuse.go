@@ -144,7 +144,8 @@ func (s *search) filePaidSince(matches map[int]match) (time.Time, error) {
 	}
 	hasPaidReference := false
 	for row, m := range matches {
-		hasPaidReference = hasPaidReference || !s.lacksReference(row) && (m.reused || m.evidence == sameReference)
+		isInstalment := (m.evidence == sameReference || m.evidence == otherInvoice) && !m.unfinished() // an edited run must finish
+		hasPaidReference = hasPaidReference || !s.lacksReference(row) && (m.reused || isInstalment)
 	}
 	if !hasPaidReference || last == "" || !closedAt(last).Before(s.review.Since) {
 		return from, nil
