@@ -81,7 +81,7 @@ async function whileKilled(users, button) {
 test(`two clerks pay at once, two of three approvers sign, and each payment is made once despite kills (seed ${seed})`, async () => {
   const before = await balance();
   for (let round = 0; round < rounds; round++) {
-    const fill = (clerk, i) => clerk.fillPayment(["100.25", "2000.50"][i], `INV-${round}-${i}`);
+    const fill = (clerk, i) => clerk.fillPayment(["100.25", "2000.50"][i], `BILL-${round}-${i}`);
     await Promise.all(clerks.map((clerk, i) => clerk.open("/new").then(() => fill(clerk, i))));
     const forms = clerks.map(({ page }) => page.url());
     await whileKilled(clerks, "Create draft");
@@ -112,7 +112,7 @@ test(`two clerks pay at once, two of three approvers sign, and each payment is m
   }
   await audit(clerks[0], "paid");
   const link = await clerks[0].page.getByRole("link", { name: "Show in the explorer" }).getAttribute("href");
-  await until("the explorer shows the payment", async () => (await (await fetch(link)).text()).includes(`INV-${rounds - 1}-1`));
+  await until("the explorer shows the payment", async () => (await (await fetch(link)).text()).includes(`BILL-${rounds - 1}-1`));
 });
 
 test("an approver finds what awaits their key, and the wallet, the page and the file agree", async () => {
