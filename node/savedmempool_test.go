@@ -45,7 +45,7 @@ func TestCleanRestartsKeepAcceptedTransactions(t *testing.T) {
 	}
 	for _, tx := range txs {
 		net.until("the payment is applied without a resend", func() bool {
-			receipt, err := net.nodes[1].backend.ReceiptByNonce(tx.Sender, tx.Nonce)
+			receipt, err := net.nodes[0].backend.ReceiptByNonce(tx.Sender, tx.Nonce)
 			return err == nil && receipt != nil && receipt.Code == 0
 		})
 	}
