@@ -302,6 +302,8 @@ func (p *payCommand) conclude(review *payrun.Review, stopped error) error {
 	}
 	if len(review.Withheld) > 0 {
 		hint = withheldHint(review.Withheld) + "; then " + again
+	} else if stopped == nil && count[payrun.Unknown] > 0 { // this attempt sent nothing for those rows
+		hint = "if an unknown row's reason names a pending payment, wait until that is made or has expired; then " + again
 	}
 	return exitError(code, errors.New(summary), hint)
 }

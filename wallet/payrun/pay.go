@@ -240,7 +240,7 @@ func (s *sender) handle(e ending) {
 		cause = &client.Error{Message: e.err.Error()}
 	}
 	if cause.Outcome != wire.OutcomeFailed {
-		s.set(e.rows, Result{Unknown, &e.tx.Hash, cause.Message})
+		s.set(e.rows, e.unknown(cause.Message))
 	} else if s.record(&entry{Status: Failed, Rows: e.rows, Hash: e.tx.Hash, Reason: cause.Message}); s.retry(e.rows, cause.LedgerCode) {
 		return
 	}

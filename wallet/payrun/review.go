@@ -219,7 +219,7 @@ func (r *Run) resolve(ctx context.Context) {
 		o, err := r.node.PaymentOutcome(ctx, a.tx.Raw)
 		switch {
 		case pruned(err):
-			r.set(a.rows, Result{Unknown, &a.tx.Hash, err.Error()})
+			r.set(a.rows, a.unknown(err.Error()))
 		case err != nil:
 			r.unresolved = append(open, r.unresolved[i:]...)
 			return
@@ -228,7 +228,7 @@ func (r *Run) resolve(ctx context.Context) {
 		case o.Outcome == wire.OutcomeFailed:
 			r.record(&entry{Status: Failed, Rows: a.rows, Hash: a.tx.Hash, Reason: o.Message})
 		default:
-			r.set(a.rows, Result{Unknown, &a.tx.Hash, o.Message})
+			r.set(a.rows, a.unknown(o.Message))
 			if o.Reason == wire.ReasonOpen {
 				open = append(open, a)
 			}

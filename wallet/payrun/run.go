@@ -145,6 +145,11 @@ type attempt struct {
 	tx   *ledger.Tx
 }
 
+// unknown returns the result of the attempt's rows while it has no outcome. The payer needs the nonce to cancel it.
+func (a *attempt) unknown(reason string) Result {
+	return Result{Unknown, &a.tx.Hash, fmt.Sprintf("%s (nonce %d)", reason, a.tx.Nonce)}
+}
+
 // ErrLocked means that another process has opened a run of the same payer.
 var ErrLocked = errors.New("another payment run of this account is in progress")
 
