@@ -12,6 +12,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -133,7 +134,9 @@ func test(binary string, line int) (failure string, err error) {
 	if err := cmd.Start(); err != nil {
 		return "", err
 	}
-	for lines := bufio.NewScanner(output); failure == "" && lines.Scan(); {
+	lines := bufio.NewScanner(output)
+	lines.Buffer(nil, math.MaxInt) // a failure can quote a whole answer, and an unread line would block the test
+	for failure == "" && lines.Scan() {
 		if match := failedCheck.FindStringSubmatch(lines.Text()); match != nil {
 			failure = strings.ReplaceAll(match[1], "_", " ")
 			_ = cmd.Process.Kill() // it may have ended already
