@@ -104,6 +104,17 @@ func (s *survey) checkCaching(t *testing.T) {
 	}
 }
 
+// checkCallSender uses a call that simulates nothing, so that only the check of its sender can deny it. An estimate
+// reads the sender's balance before any simulation.
+func (s *survey) checkCallSender(t *testing.T) {
+	call := object{"from": address(supplier), "to": address(customer)}
+	for _, method := range []string{"eth_call", "eth_estimateGas"} {
+		if staff, own := s.staff.call(method, call), s.customer.call(method, call); !staff.succeeded() || own.succeeded() {
+			t.Errorf("%s from another account: the staff got %s, and the customer %s", method, staff.body, own.body)
+		}
+	}
+}
+
 // checkDetector checks that the leak detector works: it must find secret values in the responses to an unrestricted API
 // key.
 func (s *survey) checkDetector(t *testing.T) {

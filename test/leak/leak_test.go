@@ -15,6 +15,7 @@ func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	t.Run("a simulation reveals no reserve, commitment or choice", s.checkSimulatedConversions)
 	t.Run("a simulation of delegated work reveals no holder", s.checkSimulatedDelegation)
 	t.Run("a rejection does not measure a reserve", s.checkLackOfReserves)
+	t.Run("a wallet's call cannot name another sender", s.checkCallSender)
 	t.Run("the customer sees its whole conversion", s.checkOwnConversions)
 	t.Run("an arbiter and a redeeming holder keep the memo", s.checkMemosKept)
 	t.Run("an issuer's key sees only the movement of its reserve", s.checkBanker)
