@@ -1,5 +1,5 @@
 apiVersion: v2
 name: tallystick
 description: One Tallystick node
-version: 0.8.0
+version: 0.9.0
 kubeVersion: ">=1.29.0-0" # for ReadWriteOncePod

@@ -1,7 +1,7 @@
 # Install the chart from a home directory created by `tally init` and `tally genesis install`:
 #
 #   helm install bank-a deploy/helm --namespace tallystick --create-namespace \
-#     --set name=bank-a,image=registry.example/tallystick:v0.8.0 \
+#     --set name=bank-a,image=registry.example/tallystick:v0.9.0 \
 #     --set-file config=bank-a/config.toml,genesis=bank-a/genesis.json \
 #     --set-file validatorKey=bank-a/keys/priv_validator_key.json,nodeKey=bank-a/keys/node_key.json
 image: ""
