@@ -72,7 +72,7 @@ func (p *payCommand) printSummary(review *payrun.Review) {
 	for _, note := range p.notes(review) {
 		line("note", "%s", note)
 	}
-	t.WriteString(p.payeeFindings.Text())
+	t.WriteString(p.findings.Text())
 	fmt.Fprint(p.c.ErrOrStderr(), safetext.Escape(t.String()+p.duplicateRows(review)+p.rowsWith(payrun.Invalid, len(run.Rows))))
 }
 
@@ -217,7 +217,7 @@ func (p *payCommand) printResults(review *payrun.Review) error {
 		repeated := mapItems(p.repeated, func(r payrun.RepeatedRow) map[string]any {
 			return map[string]any{"line": rows[r.Row].Line, "earlierLine": rows[r.Earlier].Line}
 		})
-		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(p.notes(review), p.payeeFindings.Texts()...),
+		return show(p.c, map[string]any{"rows": rows, "resumed": p.run.Resumed, "notes": append(p.notes(review), p.findings.Texts()...),
 			"duplicateCheck": map[string]any{
 				"since": review.Since.Unix(), "pruned": review.Pruned || review.Predecessor != "", "spenderOnly": review.SpenderOnly, "matches": review.Matches,
 				"suspects": suspects, "repeated": repeated,
