@@ -18,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/contenthash"
 )
@@ -40,7 +41,7 @@ type camt struct {
 	network  *query.Status
 
 	mayRound         bool // the request names the currency
-	currencyDecimals int  // as from CurrencyDecimals; the limit on an amount's decimals, unless mayRound is set
+	currencyDecimals int  // as from currency.Decimals; the limit on an amount's decimals, unless mayRound is set
 	// rounded is set by head if a balance or a payment does not fit. Otherwise the statement adds up without
 	// adjustments, and omits any that the balances between its entries would cause.
 	rounded bool
@@ -60,13 +61,9 @@ func (s *server) statementCamt(ctx context.Context, in *struct {
 	if err != nil {
 		return nil, err
 	}
-	asset, err := s.q.Asset(ctx, f.Asset)
-	if err != nil {
-		return nil, err
-	}
 	c := &camt{statementFile: f, version: in.Version, mayRound: in.Currency != "", iban: in.IBAN}
-	c.currency = cmp.Or(in.Currency, defaultCurrency(asset))
-	if c.currencyDecimals = CurrencyDecimals(c.currency); c.currencyDecimals < 0 && in.Currency == "" {
+	c.currency = cmp.Or(in.Currency, defaultCurrency(f.Statement))
+	if c.currencyDecimals = currency.Decimals(c.currency); c.currencyDecimals < 0 && in.Currency == "" {
 		return nil, c.needsCurrency(f.Symbol + " is not an ISO 4217 code, and some importers would reject it")
 	}
 	if c.network, err = s.q.Status(ctx); err != nil {
@@ -245,7 +242,7 @@ func (c *camt) check(a ledger.Amount, what string) error {
 // needsCurrency returns a 422 problem that asks for the currency parameter.
 func (c *camt) needsCurrency(reason string) error {
 	advice := "currency=" + c.currency + " to write it anyway"
-	if CurrencyDecimals(c.Symbol) < 0 {
+	if c.Currency() == "" {
 		advice = "the currency in which you book this asset, such as currency=EUR, or " + advice
 	}
 	return invalidParam("currency", "", "is required, because "+reason+"; pass "+advice)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -34,7 +35,12 @@ type Statement struct {
 	Totals  *StatementTotals `json:"totals" doc:"The totals of the whole period; null if it has more than 100,000 lines"`
 	Items   []StatementLine  `json:"items"`
 	Next    *string          `json:"next"`
+
+	ReserveSymbol string `json:"-"` // of a deposit asset's reserve asset; empty for any other asset
 }
+
+// Currency returns the ISO 4217 code that is the symbol of the asset or of its reserve asset, or "" if there is none.
+func (s *Statement) Currency() string { return currency.Exact(s.Symbol, s.ReserveSymbol) }
 
 // Statement.Over reports whether the period has ended, so that its closing balance is final.
 func (s *Statement) Over() bool { return s.To > 0 && s.To <= s.Newest }
@@ -83,6 +89,9 @@ func (r *Reader) Statement(ctx context.Context, f StatementFilter, p Page) (*Sta
 		q.requireOwn(f.Account)
 		p := q.pin(q.matchCursor(p, f))
 		s := &Statement{Account: f.Account, AssetRef: q.known(f.Asset)}
+		if deposit := q.depositRecord(f.Asset); deposit != nil {
+			s.ReserveSymbol = q.known(deposit.ReserveAsset).Symbol
+		}
 		l := &list{letter: 's', what: "a statement", from: lines, where: "account = ? AND asset = ?", args: []any{f.Account[:], f.Asset[:]},
 			numbers: []string{"position", "line"}, span: s.period(q, f), columns: lineColumns, joins: lineJoins}
 		shown := page(q, l, p, scanLine)

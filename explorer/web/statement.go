@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/explorer/query"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -67,12 +68,11 @@ func (v *statementView) Export(extension string, options ...string) string {
 // Begun reports whether the period has an opening balance yet, which camt.053 requires.
 func (v *statementView) Begun() bool { return v.From <= v.Newest }
 
-// IsCurrency reports whether the asset's symbol is an ISO 4217 code.
-func (v *statementView) IsCurrency() bool { return api.CurrencyDecimals(v.Symbol) >= 0 }
-
-// NeedsCurrency reports whether the user must choose the currency of camt.053, because the symbol is not a currency with
+// NeedsCurrency reports whether the user must choose the currency of camt.053, because the asset is not in a currency with
 // at least the asset's decimals.
-func (v *statementView) NeedsCurrency() bool { return api.CurrencyDecimals(v.Symbol) < int(v.Decimals) }
+func (v *statementView) NeedsCurrency() bool {
+	return currency.Decimals(v.Currency()) < int(v.Decimals)
+}
 
 // statementSheet is a printable statement. It reads its lines while it is sent, so its memory use is constant.
 type statementSheet struct {

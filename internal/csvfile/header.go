@@ -10,8 +10,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/currency"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/tallystick/tallystick/internal/currency"
 )
 
 const (
@@ -228,7 +229,7 @@ func splitUnit(name string, number bool) (base, unit string) {
 		return parts[1], Trim(parts[2])
 	}
 	if parts := trailingUnit.FindStringSubmatch(name); number && parts != nil {
-		if _, err := currency.ParseISO(parts[2]); err == nil || utf8.RuneCountInString(parts[2]) == 1 {
+		if currency.IsCode(parts[2]) || utf8.RuneCountInString(parts[2]) == 1 {
 			return parts[1], parts[2]
 		}
 	}

@@ -9,11 +9,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/currency"
-
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -73,8 +72,7 @@ func (p *page) newSearch(query string) *search {
 
 // isCurrency reports whether a text is a currency's sign or ISO 4217 code.
 func isCurrency(text string) bool {
-	_, err := currency.ParseISO(text)
-	return err == nil || currencySign.MatchString(text)
+	return currency.IsCode(text) || currencySign.MatchString(text)
 }
 
 func (s *search) in(w *word, text string) bool {

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/currency"
-
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -84,9 +83,9 @@ func (a *assets) resolve(name string) (Asset, error) {
 		return Asset{}, errNoAsset
 	case name == "", hasFallback && a.checkUnit(name, a.fallback) == nil:
 		asset = a.fallback
-	case isCurrency(name) && !hasFallback:
+	case currency.IsCode(name) && !hasFallback:
 		return Asset{}, fmt.Errorf("the network has no asset %s: if another asset represents this currency, pass --asset", name)
-	case isCurrency(name):
+	case currency.IsCode(name):
 		return Asset{}, a.checkUnit(name, a.fallback)
 	default:
 		return Asset{}, fmt.Errorf("the network has no asset %s: `tally asset list` shows the assets", crypto.Quote(name))
@@ -108,7 +107,7 @@ func (a *assets) resolveCurrency(code string) (Asset, error) {
 // named returns the asset or currency that the unit of an amount names, or "".
 func (a *assets) named(unit string) string {
 	code := unitCode(strings.ToUpper(unit))
-	if _, exists := a.lookup(code); exists || isCurrency(code) {
+	if _, exists := a.lookup(code); exists || currency.IsCode(code) {
 		return code
 	}
 	return ""
@@ -137,11 +136,11 @@ func (a *assets) checkUnit(unit string, asset Asset) error {
 	switch {
 	case code == "", a.agrees(code, asset):
 		return nil
-	case !isCurrency(code) && currencySigns[code] == nil:
+	case !currency.IsCode(code) && currencySigns[code] == nil:
 		return fmt.Errorf("%s is not a currency: write plain amounts of %s", crypto.Quote(unit), symbol)
 	case a.units[asset] != "":
 		return fmt.Errorf("the file uses both %s and %s for the asset %s: amounts are never converted", a.units[asset], unit, symbol)
-	case len(symbol) >= 3 && (isCurrency(symbol[:3]) || isCurrency(symbol[len(symbol)-3:])), isAsset(code), slices.ContainsFunc(currencySigns[code], isAsset):
+	case len(symbol) >= 3 && (currency.IsCode(symbol[:3]) || currency.IsCode(symbol[len(symbol)-3:])), isAsset(code), slices.ContainsFunc(currencySigns[code], isAsset):
 		return fmt.Errorf("the amount is in %s, but the asset is %s: amounts are never converted", unit, symbol)
 	}
 	a.units[asset] = unitCode(code)
@@ -165,10 +164,5 @@ func unitCode(unit string) string {
 
 // namesCurrency reports whether a symbol starts or ends with a currency code, as EURC and TEUR do.
 func namesCurrency(symbol, code string) bool {
-	return (strings.HasPrefix(symbol, code) || strings.HasSuffix(symbol, code)) && isCurrency(code)
-}
-
-func isCurrency(code string) bool {
-	_, err := currency.ParseISO(code)
-	return err == nil
+	return (strings.HasPrefix(symbol, code) || strings.HasSuffix(symbol, code)) && currency.IsCode(code)
 }

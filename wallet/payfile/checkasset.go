@@ -4,11 +4,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
-
-	"golang.org/x/text/currency"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -22,7 +20,7 @@ func (r *rowCheck) currency(at cell) {
 	case r.row.Asset == Asset{}:
 	case r.fits(at.text, r.row.Asset):
 		r.assetStated = true
-	case isCurrency(at.text), ticker.MatchString(at.text), strings.HasPrefix(at.text, "0x"), r.isAssetName(at.text):
+	case currency.IsCode(at.text), ticker.MatchString(at.text), strings.HasPrefix(at.text, "0x"), r.isAssetName(at.text):
 		r.assetStated = true
 		r.stopAsset(at, r.row.Asset)
 	default:
@@ -73,15 +71,10 @@ func (c *checker) stopAsset(at cell, asset Asset) {
 // wordCodes are the currency codes that are also common words, names or abbreviations.
 var wordCodes = newWords("ALL, AMD, BAM, BOB, COP, CUP, GEL, MAD, MOP, PEN, PHP, RON, RUB, SOS, STD, TOP, TRY")
 
-// tender contains the codes of current currencies, except wordCodes.
-var tender = sync.OnceValue(func() map[string]bool {
-	codes := map[string]bool{}
-	for q := currency.Query(); q.Next(); {
-		code := q.Unit().String()
-		codes[code] = !wordCodes.has(strings.ToLower(code))
-	}
-	return codes
-})
+// isTender reports whether an upper-case text is unlikely to be anything but a currency.
+func isTender(code string) bool {
+	return currency.IsMoney(code) && !wordCodes.has(strings.ToLower(code))
+}
 
 // isAssetName reports whether text is an asset's symbol or a currency. It may send text to the node.
 func (r *reader) isAssetName(text string) bool {
@@ -93,7 +86,7 @@ func (r *reader) isAssetName(text string) bool {
 func (r *reader) isListedName(text string) (is, known bool) {
 	code := strings.ToUpper(text)
 	switch {
-	case (text == code || text == strings.ToLower(text) && !wordCodes.has(text)) && isCurrency(code), currencySigns[code] != nil:
+	case (text == code || text == strings.ToLower(text) && !wordCodes.has(text)) && currency.IsCode(code), currencySigns[code] != nil:
 		return true, true
 	case !ledger.ValidSymbol(code):
 		return false, true
@@ -129,7 +122,7 @@ func (r *rowCheck) unknown(at cell) {
 		e = &at.column.statedCodes
 	}
 	r.classifyCode(e, at)
-	if (!e.mixed || tender()[at.text] || at.mayNameAsset()) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
+	if (!e.mixed || isTender(at.text) || at.mayNameAsset()) && r.row.Asset != (Asset{}) && at.text != r.row.Asset.Symbol {
 		e.others = append(e.others, codeCell{at, r.row.Asset})
 	}
 }
@@ -150,7 +143,7 @@ func (r *reader) classifyCode(e *codeEvidence, at cell) {
 		e.seen = map[string]bool{}
 	}
 	e.seen[at.text], e.first = true, append(e.first, at)
-	e.certain = e.certain || isAddress || isName && tender()[strings.ToUpper(at.text)]
+	e.certain = e.certain || isAddress || isName && isTender(strings.ToUpper(at.text))
 }
 
 // concludeCodes checks a column of nothing but currencies and assets against --asset, and reports whether it stops the run.
@@ -174,7 +167,7 @@ func (c *checker) concludeCodes(column *checkedColumn) (stopped bool) {
 func (c *checker) reportCodes(e codeEvidence, assetStated bool) {
 	onlyCodes := len(e.others) > 0 && !e.mixed && c.areSymbols(e)
 	for _, at := range e.others {
-		isCurrency := tender()[at.text] || at.mayNameAsset()
+		isCurrency := isTender(at.text) || at.mayNameAsset()
 		if !onlyCodes && !isCurrency || c.assets.agrees(strings.ToUpper(at.text), at.asset) {
 			continue
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/tallystick/tallystick/internal/currency"
 )
 
 // The client's list of asset symbols can be incomplete if the network has many assets. A file must give the same result
@@ -20,7 +22,7 @@ func TestIncompleteAssetListDoesNotChangeValidationResults(t *testing.T) {
 			unlisted := listed
 			unlisted.IsSymbol = func(string) (is, known bool) { return false, false }
 			unlisted.Asset = func(name string) (Asset, error) {
-				if name == "SMITH" && header == "extra" && !isCurrency(first) && !isCurrency(second) {
+				if name == "SMITH" && header == "extra" && !currency.IsCode(first) && !currency.IsCode(second) {
 					t.Errorf("%q: a name was sent to the node", text)
 				}
 				return findAsset(name)
@@ -34,6 +36,12 @@ func TestIncompleteAssetListDoesNotChangeValidationResults(t *testing.T) {
 				t.Errorf("%q:\n got: %+v, %v\nwant: %+v", text, got, err, want)
 			}
 		}
+	}
+}
+
+func TestNewAndRecentlyWithdrawnCurrenciesAreNotPaidInAnotherAsset(t *testing.T) {
+	for code := range strings.FieldsSeq("ZAR ZWG VES VED SLE MRU XCG HRK ZWL CNH") {
+		expect(t, withColumn("Paid in", code), inEuros(t), "but the row would be paid in EUR")
 	}
 }
 

@@ -42,7 +42,14 @@ type Asset struct {
 	Address  crypto.Address
 	Symbol   string
 	Decimals uint8
+	// Reserve and ReserveSymbol identify the reserve asset of a deposit asset. They are zero for any other asset.
+	Reserve       crypto.Address
+	ReserveSymbol string
 }
+
+// Money returns the reserve asset of a deposit asset, and any other asset itself. Assets with the same result are the same
+// money to a payee.
+func (a Asset) Money() crypto.Address { return cmp.Or(a.Reserve, a.Address) }
 
 // Options contains everything that Read needs in addition to the file.
 type Options struct {

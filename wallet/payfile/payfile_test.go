@@ -48,7 +48,7 @@ func options(t testing.TB) Options {
 
 func findAsset(name string) (Asset, error) {
 	for i, symbol := range []string{"EUR", "USD", "EURC", "GBPX", "CASH", "USD1"} {
-		if asset := (Asset{crypto.Address{byte(i + 1)}, symbol, 2}); name == symbol || name == asset.Address.String() {
+		if asset := (Asset{Address: crypto.Address{byte(i + 1)}, Symbol: symbol, Decimals: 2}); name == symbol || name == asset.Address.String() {
 			return asset, nil
 		}
 	}

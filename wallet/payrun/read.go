@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/payfile"
 )
@@ -53,5 +54,18 @@ func findAsset(ctx context.Context, node Node, name string) (payfile.Asset, erro
 	} else if err != nil {
 		return payfile.Asset{}, err
 	}
-	return payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}, nil
+	found := payfile.Asset{Address: asset.Asset, Symbol: asset.Symbol, Decimals: asset.Decimals}
+	if ledger.AssetFlags(asset.Flags)&ledger.FlagDeposit == 0 {
+		return found, nil
+	}
+	deposit, err := node.DepositAsset(ctx, asset.Asset)
+	if err != nil {
+		return payfile.Asset{}, err
+	}
+	reserve, err := node.Asset(ctx, deposit.ReserveAsset.String())
+	if err != nil {
+		return payfile.Asset{}, err
+	}
+	found.Reserve, found.ReserveSymbol = reserve.Asset, reserve.Symbol
+	return found, nil
 }
