@@ -115,12 +115,18 @@ func (c *camt) head(ctx context.Context, lines statementLines, now time.Time) (h
 }
 
 // isoAccount identifies an account by its address in base32, which has 32 characters. ISO 20022 allows 34, and the
-// usual form has 42.
+// usual form has 42. In a deposit asset, the statement's own account is identified by a hash that includes the asset,
+// because importers would otherwise merge a customer's deposits at two banks.
 func (c *camt) isoAccount(a crypto.Address) *camtAccount {
-	if a == c.Account && c.iban != "" {
+	id := a[:]
+	switch {
+	case a == c.Account && c.iban != "":
 		return &camtAccount{IBAN: c.iban, Name: accountName(a)}
+	case a == c.Account && c.ReserveSymbol != "":
+		hash := crypto.Keccak256(slices.Concat(a[:], c.Asset[:]))
+		id = hash[:len(a)]
 	}
-	return &camtAccount{Other: &camtAccountID{base32.StdEncoding.EncodeToString(a[:]), "TALLYSTICK"}, Name: accountName(a)}
+	return &camtAccount{Other: &camtAccountID{base32.StdEncoding.EncodeToString(id), "TALLYSTICK"}, Name: accountName(a)}
 }
 
 // accountName has a prefix, because some importers would read a bare address as a hexadecimal number.
@@ -384,6 +390,10 @@ func transactionCode(b booking) camtCode {
 		debit = "RDDT"
 		credit = "IDDT"
 		subFamily = "PMDD"
+	case l.Settled != nil:
+		subFamily = "FICT" // between financial institutions
+	case l.Conversion != nil:
+		subFamily = "DMCT" // domestic, whereas BOOK is within one bank
 	}
 	code := camtCode{Domain: "PMNT", Family: debit, SubFamily: subFamily, Type: kind, Issuer: "TALLYSTICK"}
 	if b.credit {
@@ -392,8 +402,12 @@ func transactionCode(b booking) camtCode {
 	return code
 }
 
-// remittance returns the payment's texts, split into lines of the allowed length.
+// remittance returns the payment's texts, split into lines of the allowed length. A transfer of reserves has none, because
+// the memo is the customer's.
 func remittance(l *query.StatementLine) *camtRemittance {
+	if l.Settled != nil {
+		return nil
+	}
 	var lines []string
 	for _, text := range paymentTexts(l) {
 		for line := range slices.Chunk([]rune(xmlText(text)), isoTextChars) {

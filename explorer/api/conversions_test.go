@@ -1,6 +1,7 @@
 package api
 
 import (
+	"encoding/base32"
 	"encoding/xml"
 	"fmt"
 	"net/http"
@@ -43,9 +44,9 @@ func TestExportsHaveOneRowForAConversion(t *testing.T) {
 		}
 	}
 	for account, want := range map[string]string{
-		alice + "/statement.xml?asset=EURA": id + "-out DBIT 12.34 INV-9 BOOK To Account " + bob + ": INV-9",
-		bob + "/statement.xml?asset=EURB":   id + "-in CRDT 12.34 INV-9 BOOK From Account " + alice + ": INV-9",
-		bankA + "/statement.xml?asset=EUR": reservesID + "-out DBIT 12.34 NOTPROVIDED BOOK To Account " + bankB + ": reserves for " + id +
+		alice + "/statement.xml?asset=EURA": id + "-out DBIT 12.34 INV-9 DMCT To Account " + bob + ": INV-9",
+		bob + "/statement.xml?asset=EURB":   id + "-in CRDT 12.34 INV-9 DMCT From Account " + alice + ": INV-9",
+		bankA + "/statement.xml?asset=EUR": reservesID + "-out DBIT 12.34 NOTPROVIDED FICT To Account " + bankB + ": reserves for " + id +
 			" from Account " + alice + " to Account " + bob,
 	} {
 		var d camtDocument
@@ -68,6 +69,40 @@ func TestExportsHaveOneRowForAConversion(t *testing.T) {
 		if h.check(t, Prefix+path, target, w); w.Code != http.StatusOK {
 			t.Errorf("%s: %d %s", target, w.Code, w.Body)
 		}
+	}
+}
+
+func TestCamtStatementsOfDepositsTellBanksApart(t *testing.T) {
+	banks := explorertest.NewBanks(t, 15)
+	for _, payee := range []string{"carol", "bob"} { // at the same bank, and at another
+		banks.Apply(banks.Sign("alice", &ledger.Transfer{Legs: []ledger.Leg{explorertest.Leg("alice", payee, banks.A, 1_00, "")}}, "Invoice 7"))
+	}
+	h := harnessOf(t, indextest.Indexed(t, explorertest.SQLite(t), banks.Chain), nil)
+	read := func(account, asset string) (d camtDocument) {
+		if err := xml.Unmarshal(h.get(Prefix+"/accounts/"+addressOf(account)+"/statement.xml?asset="+asset).Body.Bytes(), &d); err != nil {
+			t.Fatal(err)
+		}
+		return d
+	}
+
+	ids := map[string]string{}
+	for _, asset := range []string{"EUR", "EURA", "EURB"} {
+		if account := read("alice", asset).Statement.Account; account.Currency == "EUR" && len(account.Other.ID) == 32 {
+			ids[account.Other.ID] = asset
+		}
+	}
+	alice := ledgertest.Address("alice")
+	if len(ids) != 3 || ids[base32.StdEncoding.EncodeToString(alice[:])] != "EUR" {
+		t.Errorf("the account IDs are %v", ids)
+	}
+
+	entries := read("alice", "EURA").Statement.Entries
+	if e := entries[1]; e.Code.SubFamily != "BOOK" || ids[e.Details.Parties.PayerAccount.Other.ID] != "EURA" || entries[2].Details.Remittance == nil {
+		t.Errorf("the customer's entries are %+v", entries)
+	}
+	entries = read("bankB", "EUR").Statement.Entries
+	if d := entries[len(entries)-1].Details; d.Remittance != nil || !strings.Contains(d.Information, "reserves for") {
+		t.Errorf("the bank's entry is %+v", d)
 	}
 }
 

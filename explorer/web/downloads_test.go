@@ -58,7 +58,8 @@ func TestDownloadsEndAtTheBlockThatTheirPageShows(t *testing.T) {
 	file := "/api/v1" + carol + "/statement.csv?asset=EUR"
 	expect(t, staff, file, http.StatusOK, "77.00")
 	expect(t, staff, file+"&height=999", http.StatusNotFound)
-	expect(t, staff, carol+"?asset=EURA", http.StatusOK, `name="height" value="`+count(banks.Top())+`"`) // the form for camt.053
+	expect(t, staff, carol+"?asset=COIN", http.StatusOK, `name="height" value="`+count(banks.Top())+`"`) // the form for camt.053
+	expect(t, staff, carol+"?asset=EURA", http.StatusOK, "currency=EUR&")
 }
 
 func TestCSVStatementEndsWithTheBalance(t *testing.T) {
