@@ -20,6 +20,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payfile"
 	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
@@ -63,7 +64,7 @@ func TestPayCommandDoesNotResumeAnOldInterruptedRunByDefault(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.flags.journals, c.flags.period = dir, cmp.Or(c.flags.period, secondsFlag(defaultDuplicatePeriod))
-		p := &payCommand{flags: &c.flags, node: node}
+		p := &payCommand{flags: &c.flags, c: &cobra.Command{}, node: node, file: &payfile.File{}}
 		f, refused := errors.AsType[*failure](p.open(payrun.Plan{}))
 		if p.run.Close(); refused != c.refused || refused && f.name != "unfinishedRun" || p.run.Resumed != c.resumed {
 			t.Errorf("%+v: resumed %t, %v", c, p.run.Resumed, f)
@@ -109,7 +110,7 @@ func TestPayDetectsAssetMismatchesEvenIfListingAssetsFails(t *testing.T) {
 	for cells, want := range map[[2]string]string{
 		{"USD", "BOND"}: "never converted", {"BOND", "BOND"}: "Check line 2", {"bond", "bond"}: "did not list the assets",
 	} {
-		p := &payCommand{flags: &payFlags{asset: "USD", book: &bookFlag{}}, node: node, name: filepath.Join(t.TempDir(), "pay.csv")}
+		p := &payCommand{flags: &payFlags{assets: []string{"USD"}, book: &bookFlag{}}, node: node, name: filepath.Join(t.TempDir(), "pay.csv")}
 		text := fmt.Appendf(nil, "to,amount,extra\n%s,1,%s\n%[1]s,2,%[3]s\n", crypto.Address{1}, cells[0], cells[1])
 		if err := cmp.Or(os.WriteFile(p.name, text, 0o600), p.read(t.Context(), crypto.Address{2}, crypto.Address{})); err != nil {
 			t.Fatal(err)

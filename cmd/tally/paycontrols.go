@@ -9,21 +9,33 @@ import (
 
 // This file has the checks of a payment file that work with any layout: --expect-total, and --strict for repeated rows.
 
-// checkControls adds the violations of --expect-total and --strict to the file's problems.
-func (p *payCommand) checkControls(ctx context.Context, plan payrun.Plan) error {
-	if len(p.flags.totals) > 0 && len(p.file.Problems) == 0 { // otherwise rows may be missing from the totals
-		var err error
-		p.file.Problems, err = p.flags.totals.Check(ctx, p.node, plan)
-		if errors.Is(err, payrun.ErrExpectedTotal) {
-			return exitError(exitUsage, err, "")
-		} else if err != nil {
-			return err
-		}
-	}
+// checkControls adds the violations of --strict to the file's problems.
+func (p *payCommand) checkControls(context.Context, payrun.Plan) error {
 	if p.flags.strict {
 		for _, r := range p.repeated {
 			p.file.Problems = append(p.file.Problems, r.Problem(p.file.Rows))
 		}
 	}
 	return nil
+}
+
+// checkOpenedRun asks a new run's questions, and applies --expect-total. A resumed run keeps the assets of its journal.
+func (p *payCommand) checkOpenedRun(ctx context.Context) (err error) {
+	if !p.run.Resumed {
+		if questions, err := payrun.Questions(ctx, p.node, p.run.Payer, p.file, p.flags.totals); err != nil {
+			return err
+		} else if len(questions) > 0 {
+			return p.reportProblems(append(questions, p.file.Doubts...), "", "")
+		}
+	}
+	if len(p.flags.totals) == 0 {
+		return nil
+	}
+	switch p.file.Problems, err = p.flags.totals.Check(ctx, p.node, p.run.Plan); {
+	case errors.Is(err, payrun.ErrExpectedTotal):
+		return exitError(exitUsage, err, "")
+	case len(p.file.Problems) > 0:
+		return p.rejectFile(ctx, p.run.Plan)
+	}
+	return err
 }

@@ -28,11 +28,12 @@ const (
 // payFlags are the flags of pay.
 type payFlags struct {
 	*sendFlags
-	asset, decimalMark, journals string
-	columns                      csvfile.Mapping
-	encoding                     payfile.Encoding
-	book                         *bookFlag
-	owner                        *ownerFlag
+	assets                []string
+	decimalMark, journals string
+	columns               csvfile.Mapping
+	encoding              payfile.Encoding
+	book                  *bookFlag
+	owner                 *ownerFlag
 
 	totals          payrun.ExpectedTotals
 	require         csvfile.Requirements
@@ -63,13 +64,14 @@ func newPay() *cobra.Command {
 	}
 	f := &payFlags{sendFlags: addSendFlags(c), period: secondsFlag(defaultDuplicatePeriod), owner: addOwnerFlag(c, "pay from the account at `ADDRESS`")}
 	flags := c.Flags()
-	flags.StringVar(&f.asset, "asset", "", "symbol or address of the `ASSET`, if the file does not name it")
+	flags.StringArrayVar(&f.assets, "asset", nil, "symbol or address of the `ASSET` to pay from, if the file names none or only its currency; "+
+		"repeat the flag for each currency")
 	f.book = addBookFlag(c)
 	addColumnFlag(c, &f.columns, "column", "the CSV file")
 	addEncodingFlag(c, &f.encoding)
 	flags.StringVar(&f.decimalMark, "decimal-mark", "", "decimal `MARK` of the file's amounts, point or comma; needed only if the amounts are ambiguous")
 	flags.Var(&f.totals, "expect-total", "send nothing unless the file's rows add up to `TOTAL`, such as USD=1287.50; "+
-		"repeat the flag for each asset; needed if rows repeat within the file")
+		"repeat the flag for each asset or currency; needed if rows repeat within the file")
 	f.require.Flag = "--require"
 	flags.Var(&f.require, "require", "send nothing unless every row of the CSV file matches `HEADER=VALUE`; "+
 		"repeat the flag for other headers or alternative values; needed if a status is not known")

@@ -41,7 +41,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	}
 	o := payfile.Options{
 		Book: f.book.book, Columns: f.columns, Require: f.require, Payer: payer, Spender: spender,
-		DefaultAsset: f.asset, Encoding: f.encoding, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
+		Assets: f.assets, Encoding: f.encoding, DecimalMark: f.decimalMark, Strict: f.strict, Today: time.Now(),
 	}
 	p.file, err = payrun.ReadFile(ctx, p.node, o, func(o payfile.Options) (*payfile.File, error) {
 		file, err := payfile.Read(p.name, o)
@@ -50,7 +50,7 @@ func (p *payCommand) read(ctx context.Context, payer, spender crypto.Address) (e
 	return err
 }
 
-// open opens the run, and decides whether to resume an unfinished one.
+// open opens the run, decides whether to resume an unfinished one, and applies the checks that depend on that decision.
 func (p *payCommand) open(plan payrun.Plan) (err error) {
 	if p.run, err = payrun.Open(p.node, p.flags.journals, plan); err != nil {
 		return p.runFailure(&payrun.JournalError{Path: p.flags.journals, Err: err})
@@ -62,6 +62,10 @@ func (p *payCommand) open(plan payrun.Plan) (err error) {
 	default:
 		p.run.Close()
 		return unfinishedRunFailure(p.run)
+	}
+	if err := p.checkOpenedRun(p.c.Context()); err != nil {
+		p.run.Close()
+		return err
 	}
 	return nil
 }

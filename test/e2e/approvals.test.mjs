@@ -370,6 +370,23 @@ test("a clerk uploads a file, which is approved and paid once", async () => {
   assert.equal(await balance(), before + 20335n);
 });
 
+test("an upload's dates are in the browser's time zone", async () => {
+  const timeZone = "Pacific/Kiritimati"; // ahead of every other zone
+  const clerk = await team.newUser(team.clerkKey, undefined, { timezoneId: timeZone });
+  const upload = async (date) => {
+    const buffer = Buffer.from(`to,amount,reference,execution date\n${supplier.name},1.00,ZONE-1,${date}\n`);
+    await clerk.page.getByLabel("Payment file").setInputFiles({ name: "bill.csv", mimeType: "text/csv", buffer });
+    await clerk.page.getByLabel("Asset").selectOption({ label: "USD" });
+    await clerk.press("Create draft");
+  };
+  await clerk.open("/upload");
+  await upload("2999-01-01");
+  await shows(clerk, `in the time zone ${timeZone}`);
+  await upload(new Date().toLocaleString("sv-SE", { timeZone }));
+  await clerk.page.getByText("Withdraw this draft").click();
+  await clerk.press("Withdraw");
+});
+
 test("a withdrawn upload is corrected only once", async () => {
   const [clerk] = clerks;
   const upload = async (amount) => {

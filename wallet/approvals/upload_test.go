@@ -42,7 +42,10 @@ func (f *fixture) pain001(reference, invoice string) string {
 // uploadBody returns a multipart form with a file, and its content type. more is a query with further fields.
 func (f *fixture) uploadBody(file, more string) (body, contentType string) {
 	var b strings.Builder
-	w, fields := multipart.NewWriter(&b), must(url.ParseQuery(more+"&payer="+f.account.String()+"&asset=USD"))
+	w, fields := multipart.NewWriter(&b), must(url.ParseQuery(more+"&payer="+f.account.String()))
+	if !fields.Has("asset") {
+		fields.Set("asset", "USD")
+	}
 	for name, values := range fields {
 		for _, value := range values {
 			check(f.T, w.WriteField(name, value))

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/api"
 	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -105,6 +107,11 @@ func (p *page) readUpload() (*paymentFile, error) {
 	}
 	plan := payrun.Plan{Payer: o.Payer, Rows: file.Rows, Message: file.Message, Atomic: true}
 	problems := file.Problems
+	if len(problems) == 0 {
+		if problems, err = payrun.Questions(ctx, p.Node, o.Payer, file, totals); err != nil {
+			return nil, unreadable(err)
+		}
+	}
 	if len(totals) == 0 {
 		repeated, err := plan.RepeatedRows(ctx, p.Node)
 		if err != nil {
@@ -128,15 +135,18 @@ func (p *page) readUpload() (*paymentFile, error) {
 
 // uploadOptions reads the form's fields that correspond to the flags of `tally pay`.
 func (p *page) uploadOptions() (o payfile.Options, totals payrun.ExpectedTotals, err error) {
-	o = payfile.Options{Book: p.Book, DefaultAsset: p.field("asset"), DecimalMark: p.field("mark"), Today: time.Now(), RowLimit: ledger.MaxLegs}
+	o = payfile.Options{Book: p.Book, DecimalMark: p.field("mark"), Today: p.clerksTime(), RowLimit: ledger.MaxLegs}
 	o.Columns.Flag, o.Require.Flag = "--column", "--require"
 	if o.Payer, err = crypto.ParseAddress(p.field("payer")); err != nil || !p.owns(o.Payer) {
 		return o, nil, reject(http.StatusBadRequest, "choose one of this service's accounts as the payer")
 	}
-	if asset := p.findAsset(o.DefaultAsset); asset != nil {
-		o.DefaultAsset = asset.Symbol
-	} else if o.DefaultAsset != "" && p.loadError == nil {
-		return o, nil, reject(http.StatusBadRequest, "the network has no asset %.64q", o.DefaultAsset)
+	for name := range strings.FieldsSeq(p.field("asset") + " " + p.field("others")) {
+		switch asset := p.findAsset(name); {
+		case asset == nil && p.loadError == nil:
+			return o, nil, reject(http.StatusBadRequest, "the network has no asset %.64q", name)
+		case asset != nil && !slices.Contains(o.Assets, asset.Symbol):
+			o.Assets = append(o.Assets, asset.Symbol)
+		}
 	}
 	addTotal := func(line string) error {
 		total, err := ungroupedTotal(line)
@@ -162,6 +172,15 @@ func (p *page) uploadOptions() (o payfile.Options, totals payrun.ExpectedTotals,
 		}
 	}
 	return o, totals, p.loadError
+}
+
+// clerksTime returns the current time in the zone that the clerk's browser has reported, or else in the service's zone.
+func (p *page) clerksTime() time.Time {
+	zone, err := api.ParseZone(p.field("zone"))
+	if err != nil || p.field("zone") == "" {
+		return time.Now()
+	}
+	return zone.At(uint64(time.Now().Unix()))
 }
 
 // unreadable explains why a file cannot be read or checked as a whole.

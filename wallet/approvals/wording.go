@@ -119,7 +119,7 @@ func inFormTerms(message string) string { return outsideQuotes(message, formTerm
 var formTerms = strings.NewReplacer(
 	"pass --address-book", "ask the service's operator for an address book",
 	"pass --decimal-mark point", "set “Decimal mark” to point", "--decimal-mark comma", "to comma", "--decimal-mark", "“Decimal mark”",
-	"pass --asset", "fill in “Asset”", "--asset", "“Asset”", "omit the flag", "clear that field",
+	"pass --asset with", "fill in “Asset”, or else “Other currencies”, with", "pass --asset", "fill in “Asset”", "--asset", "“Asset”", "run the command on", "upload the file on",
 	"pass --column ", "add the “Columns” line ", "--column ", "the “Columns” line ", "--column", "“Columns”",
 	"--require ", "the “Required values” line ", "--require", "“Required values”",
 	"--expect-total", "“Expected total”", "--encoding", "“Encoding”",

@@ -1,6 +1,7 @@
 package payfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,7 +15,10 @@ import (
 // maxUnknownAssets limits the requests that a column with the wrong content can cause.
 const maxUnknownAssets = 100
 
-var errNoAsset = errors.New("no asset is named: pass --asset, or fill in an asset column")
+var (
+	errNoAsset    = errors.New("no asset is named: pass --asset, or fill in an asset column")
+	errNoCurrency = errors.New("no currency is named, and --asset has several assets: fill in a currency column")
+)
 
 // assets resolves the assets and currencies that a file names.
 type assets struct {
@@ -23,11 +27,40 @@ type assets struct {
 	unknown int              // the number of zero entries in cache
 	failure error            // set when the read must be aborted
 
-	fallback                Asset            // --asset, or the zero Asset
-	usedFallback, usedOther bool             // whether any row has the fallback, or another asset
-	units                   map[Asset]string // the currency that the file uses for an asset whose symbol names none
-	missing                 int              // the number of rows without an asset
-	notes                   []string
+	selected  []Asset // --asset, of which no two are in the same currency
+	fallback  Asset   // the only selected asset, or the zero Asset
+	onlyCodes bool    // every row has a currency code in the currency column, and nothing in the asset column
+
+	usedSelected bool             // a row has a selected asset
+	other        Asset            // the first asset of a row that is not selected
+	byCurrency   []Asset          // see File.ByCurrency
+	units        map[Asset]string // the currency that the file uses for an asset whose symbol names none
+	missing      int              // the number of rows without an asset
+	notes        []string
+}
+
+// selectAssets applies --asset.
+func (a *assets) selectAssets(names []string) error {
+	for _, name := range names {
+		asset, err := a.find(name)
+		if err != nil {
+			return fmt.Errorf("--asset: %w", err)
+		}
+		if slices.Contains(a.selected, asset) {
+			continue
+		}
+		for _, other := range a.selected {
+			if asset.currencies() == nil || other.currencies() == nil || slices.ContainsFunc(asset.currencies(), other.Denotes) {
+				return fmt.Errorf("--asset has both %s and %s, which a currency code cannot tell apart: keep one, "+
+					"or name each row's asset in an asset column", other.Symbol, asset.Symbol)
+			}
+		}
+		a.selected = append(a.selected, asset)
+	}
+	if len(a.selected) == 1 {
+		a.fallback = a.selected[0]
+	}
+	return nil
 }
 
 // lookup returns the asset with the given symbol or address.
@@ -72,36 +105,73 @@ func (a *assets) exists(text string) bool {
 	return exists
 }
 
-// resolve returns a row's asset. name is the asset or currency in the row, and can be empty. A currency that is not the
-// symbol of an asset is paid in the asset given by --asset, unless the two contradict each other.
-func (a *assets) resolve(name string) (Asset, error) {
-	asset, ok := a.lookup(name)
-	switch hasFallback := a.fallback != (Asset{}); {
-	case ok:
+// resolveAsset returns the asset for a cell of the asset column. A cell that is no asset can still be a currency.
+func (a *assets) resolveAsset(name string) (Asset, error) {
+	if asset, exists := a.lookup(name); exists {
+		return a.use(asset), nil
+	}
+	return a.resolveCurrency(name)
+}
+
+// resolveCurrencyCell returns the asset for a cell of the currency column. Unless that column has only codes, it may list
+// assets, such as EUR and EURC. The cell EUR then gives way only to a selected deposit asset whose reserve asset it is.
+func (a *assets) resolveCurrencyCell(name string) (Asset, error) {
+	asset, exists := a.lookup(name)
+	otherMoney := func(selected Asset) bool { return selected.Denotes(asset.Symbol) && selected.Money() != asset.Money() }
+	if exists && !a.onlyCodes && slices.ContainsFunc(a.selected, otherMoney) {
+		return a.use(asset), nil
+	}
+	return a.resolveCurrency(name)
+}
+
+// resolveCurrency returns the asset for a row's currency, which can be empty. That is the selected asset in the currency, or
+// else the asset with that symbol, or else the only selected asset unless the two contradict each other.
+func (a *assets) resolveCurrency(name string) (Asset, error) {
+	code, hasFallback := unitCode(strings.ToUpper(name)), a.fallback != Asset{}
+	if i := slices.IndexFunc(a.selected, func(selected Asset) bool { return selected.Denotes(code) }); i >= 0 {
+		return a.use(a.selected[i]), nil
+	}
+	if currency.IsCode(code) {
+		name = code
+	}
+	switch asset, exists := a.lookup(name); {
+	case exists && currency.IsCode(code) && !asset.Denotes(code):
+		return Asset{}, fmt.Errorf("the amount is in %s, but the asset with that symbol is a deposit of %s: "+
+			"if the file means that asset, name it in an asset column", code, asset.ReserveSymbol)
+	case exists:
+		if mayBeCurrency := currency.IsCode(code) || code == asset.Symbol && asset.Reserve.IsZero(); mayBeCurrency && !slices.Contains(a.byCurrency, asset) {
+			a.byCurrency = append(a.byCurrency, asset)
+		}
+		return a.use(asset), nil
 	case name == "" && !hasFallback:
 		a.missing++
-		return Asset{}, errNoAsset
-	case name == "", hasFallback && a.checkUnit(name, a.fallback) == nil:
-		asset = a.fallback
+		return Asset{}, a.missingError()
+	case hasFallback && a.checkUnit(name, a.fallback) == nil:
+		return a.use(a.fallback), nil
 	case currency.IsCode(name) && !hasFallback:
 		return Asset{}, fmt.Errorf("the network has no asset %s: if another asset represents this currency, pass --asset", name)
 	case currency.IsCode(name):
 		return Asset{}, a.checkUnit(name, a.fallback)
-	default:
-		return Asset{}, fmt.Errorf("the network has no asset %s: `tally asset list` shows the assets", crypto.Quote(name))
 	}
-	a.usedFallback = a.usedFallback || asset == a.fallback
-	a.usedOther = a.usedOther || asset != a.fallback
-	return asset, nil
+	return Asset{}, fmt.Errorf("the network has no asset %s: `tally asset list` shows the assets", crypto.Quote(name))
 }
 
-// resolveCurrency is like resolve, for formats that can name only currencies. --asset can then choose between
-// several assets in the same currency.
-func (a *assets) resolveCurrency(code string) (Asset, error) {
-	if namesCurrency(a.fallback.Symbol, code) {
-		return a.resolve("")
+// use records that a row is paid in an asset, and returns the asset.
+func (a *assets) use(asset Asset) Asset {
+	if slices.Contains(a.selected, asset) {
+		a.usedSelected = true
+	} else {
+		a.other = cmp.Or(a.other, asset)
 	}
-	return a.resolve(code)
+	return asset
+}
+
+// missingError returns the problem of a row that names no asset or currency.
+func (a *assets) missingError() error {
+	if len(a.selected) > 1 {
+		return errNoCurrency
+	}
+	return errNoAsset
 }
 
 // named returns the asset or currency that the unit of an amount names, or "".
@@ -113,12 +183,20 @@ func (a *assets) named(unit string) string {
 	return ""
 }
 
-// checkDefaultUsed returns an error if --asset applies to no row, which suggests the wrong file or the wrong flag.
-func (a *assets) checkDefaultUsed() error {
-	if a.fallback != (Asset{}) && a.usedOther && !a.usedFallback {
-		return fmt.Errorf("--asset is %s, but the file names a different asset for every payment: omit the flag to pay what the file says", a.fallback.Symbol)
+// checkSelectedUsed returns an error if --asset applies to no row, which suggests the wrong file or the wrong flag.
+func (a *assets) checkSelectedUsed() error {
+	if len(a.selected) == 0 || a.usedSelected || a.other == (Asset{}) {
+		return nil
 	}
-	return nil
+	var symbols []string
+	advice := "correct the file or --asset"
+	for _, selected := range a.selected {
+		if symbols = append(symbols, selected.Symbol); selected.Denotes(a.other.Symbol) {
+			advice += "; if the asset column has currencies, pass --column HEADER=currency"
+		}
+	}
+	return fmt.Errorf("--asset is %s, but the file names a different asset for every payment, such as %s: %s",
+		strings.Join(symbols, " and "), a.other.Symbol, advice)
 }
 
 // currencySigns lists the currencies that each common sign can mean.
@@ -140,7 +218,7 @@ func (a *assets) checkUnit(unit string, asset Asset) error {
 		return fmt.Errorf("%s is not a currency: write plain amounts of %s", crypto.Quote(unit), symbol)
 	case a.units[asset] != "":
 		return fmt.Errorf("the file uses both %s and %s for the asset %s: amounts are never converted", a.units[asset], unit, symbol)
-	case len(symbol) >= 3 && (currency.IsCode(symbol[:3]) || currency.IsCode(symbol[len(symbol)-3:])), isAsset(code), slices.ContainsFunc(currencySigns[code], isAsset):
+	case asset.currencies() != nil, isAsset(code), slices.ContainsFunc(currencySigns[code], isAsset):
 		return fmt.Errorf("the amount is in %s, but the asset is %s: amounts are never converted", unit, symbol)
 	}
 	a.units[asset] = unitCode(code)
@@ -150,8 +228,7 @@ func (a *assets) checkUnit(unit string, asset Asset) error {
 
 // agrees reports whether an upper-case symbol, currency code or sign is known to mean asset.
 func (a *assets) agrees(code string, asset Asset) bool {
-	inSymbol := func(code string) bool { return namesCurrency(asset.Symbol, code) }
-	return code == asset.Symbol || inSymbol(code) || slices.ContainsFunc(currencySigns[code], inSymbol) || a.units[asset] == unitCode(code)
+	return code == asset.Symbol || asset.Denotes(code) || slices.ContainsFunc(currencySigns[code], asset.Denotes) || a.units[asset] == unitCode(code)
 }
 
 // unitCode replaces a sign that has only one meaning with its currency code.
@@ -160,9 +237,4 @@ func unitCode(unit string) string {
 		return codes[0]
 	}
 	return unit
-}
-
-// namesCurrency reports whether a symbol starts or ends with a currency code, as EURC and TEUR do.
-func namesCurrency(symbol, code string) bool {
-	return (strings.HasPrefix(symbol, code) || strings.HasSuffix(symbol, code)) && currency.IsCode(code)
 }

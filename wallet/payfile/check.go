@@ -35,6 +35,7 @@ type checkedColumn struct {
 	results bool   // the header is that of the status in the results of a run
 	label   bool   // it is not a column, but a line above the header
 	hints   hints
+	order   dateOrder
 
 	warning  string // about the first cell with a warning
 	warnings int

@@ -20,7 +20,7 @@ const paysBob = "pays Bob 100 EUR"
 
 func inEuros(t testing.TB) Options {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	return o
 }
 
@@ -174,7 +174,7 @@ func TestColumnsMappedWithTheColumnFlagAreValidated(t *testing.T) {
 
 func TestLinesAboveTheHeaderAreCheckedLikeColumns(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	for title, want := range map[string]string{
 		"Currency:|USD": "line 1: ", "Payment date:||2026-03-11": "line 1: ", "Currency:|EUR\nDate:|2026-03-01": "pays Bob 100 EUR",
 		"Due date:|2027-01-01": paysBob, "Currency rate|1.1": paysBob, "Year to date|December": paysBob,
@@ -191,7 +191,7 @@ func TestCurrencyInTheHeaderOfACustomAmountColumnIsValidated(t *testing.T) {
 		"Amount Cash": "--asset is EUR, but", "Net": paysBob, "top up": paysBob,
 	} {
 		o := options(t)
-		o.DefaultAsset, _ = "EUR", o.Columns.Set("column-2=amount")
+		o.Assets, _ = []string{"EUR"}, o.Columns.Set("column-2=amount")
 		expect(t, "to,"+header+"\nBob,1\n", o, want)
 	}
 }
@@ -204,7 +204,7 @@ func TestTextInUnusedColumnsIsNotSentToTheNode(t *testing.T) {
 		}
 		return findAsset(name)
 	}
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	outcome(withColumn("Contact", "Carol;carol;12345;SMITH"), o)
 }
 
@@ -218,7 +218,7 @@ func TestPaidRowsOfAResultsFileAreRejectedAsInput(t *testing.T) {
 
 func TestInvoiceTextsAndMessageIDsAreStoredAsHashes(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	csv, _ := readText(withColumn("Description", "Invoice 1, 2;INVOICE 1 / 2;Invoice 2;"), o)
 	several, _ := readText("to,amount,reference,memo,Invoice number\nBob,1,A,Rent,1\nBob,1,A,Rent,2\n", o)
 	if several.Rows[0].Invoice == several.Rows[1].Invoice {

@@ -62,8 +62,12 @@ func (r *reader) fits(text string, asset Asset) bool {
 
 func (c *checker) stopAsset(at cell, asset Asset) {
 	advice := "amounts are never converted, so correct the file or --asset"
-	if !at.column.label {
+	switch {
+	case at.column.label:
+	case at.column.meaning == columnAsset:
 		advice += "; if the column gives the asset of each amount, pass " + c.flag(at.column) + "=asset"
+	default: // in an asset column, a currency code would select the reserve asset
+		advice += "; if the column gives the currency of each amount, pass " + c.flag(at.column) + "=currency"
 	}
 	c.stop(at, wouldBePaidIn+asset.Symbol, advice)
 }

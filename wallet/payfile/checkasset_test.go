@@ -18,7 +18,7 @@ func TestIncompleteAssetListDoesNotChangeValidationResults(t *testing.T) {
 			first, second := cells[i/len(cells)], cells[i%len(cells)]
 			text := fmt.Sprintf("to,amount,%s\n%s,1,%s\n%s,2,%s\n", header, alice, first, bob, second)
 			listed := options(t)
-			listed.DefaultAsset = "EUR"
+			listed.Assets = []string{"EUR"}
 			unlisted := listed
 			unlisted.IsSymbol = func(string) (is, known bool) { return false, false }
 			unlisted.Asset = func(name string) (Asset, error) {
@@ -47,7 +47,7 @@ func TestNewAndRecentlyWithdrawnCurrenciesAreNotPaidInAnotherAsset(t *testing.T)
 
 func TestCellThatResemblesAnAssetSymbolCausesAWarning(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset, o.IsSymbol = "EUR", func(string) (is, known bool) { return false, false }
+	o.Assets, o.IsSymbol = []string{"EUR"}, func(string) (is, known bool) { return false, false }
 	got, err := readText(fmt.Sprintf("to,amount,extra\n%s,1,BOND175\n", alice), o)
 	if err != nil || !strings.Contains(fmt.Sprint(got.Notes), "but the row is paid in EUR") {
 		t.Errorf("got %+v, %v", got, err)

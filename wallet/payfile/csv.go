@@ -14,6 +14,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -36,8 +37,12 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	r.checkTitle(table.Title)
 	amounts, format := r.splitAmounts(table.Rows)
 	c.format = format
-	dates := &checkedColumn{}
+	r.assets.onlyCodes = !slices.ContainsFunc(table.Rows, func(row csvfile.Row) bool {
+		return row.Cells[columnAsset] != "" || !currency.IsCode(row.Cells[columnCurrency])
+	})
+	dates := &checkedColumn{meaning: columnDate}
 	dates.Header, _ = table.Header(columnDate)
+	c.inferDateOrders(dates)
 	for i, unread := range table.UnreadCells() {
 		c.restoreReference(table.Rows[i].Cells, unread)
 		row := r.readRow(table.Rows[i], amounts[i], c.unit, format, dates)
@@ -56,10 +61,10 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 
 // splitAmounts splits every amount before any is parsed, because the number format depends on all of them.
 func (r *reader) splitAmounts(rows []csvfile.Row) ([]amountCell, numberFormat) {
-	amounts := make([]amountCell, len(rows))
+	amounts, candidates := make([]amountCell, len(rows)), append([]Asset{{}}, r.assets.selected...)
 	for i, row := range rows {
-		asset, _ := r.assets.lookup(cmp.Or(row.Cells[columnAsset], row.Cells[columnCurrency]))
-		amounts[i] = splitAmount(row.Line, row.Cells[columnAmount], cmp.Or(asset, r.assets.fallback))
+		candidates[0], _ = r.assets.lookup(cmp.Or(row.Cells[columnAsset], row.Cells[columnCurrency]))
+		amounts[i] = splitAmount(row.Line, row.Cells[columnAmount], candidates...)
 	}
 	format := numberFormat{mark: decimalMarks[r.DecimalMark]}
 	if format.mark == nil {
@@ -82,8 +87,9 @@ func (r *reader) removeRejectedRows() {
 // mergeMissingAsset reports a missing asset once if it is missing from all the rows.
 func (r *reader) mergeMissingAsset(rows int) {
 	if rows > 1 && r.assets.missing == rows {
-		r.file.Problems = slices.DeleteFunc(r.file.Problems, func(p csvfile.Problem) bool { return p.Cause == errNoAsset.Error() })
-		r.reject(0, errNoAsset)
+		missing := r.assets.missingError()
+		r.file.Problems = slices.DeleteFunc(r.file.Problems, func(p csvfile.Problem) bool { return p.Cause == missing.Error() })
+		r.reject(0, missing)
 	}
 }
 
@@ -114,16 +120,7 @@ func (r *reader) checkHeaderUnit(unit string) {
 func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, format numberFormat, dates *checkedColumn) Row {
 	cells := row.Cells
 	to, payeeErr := r.rowPayee(cells)
-	var asset Asset
-	var assetErr error
-	if name := cmp.Or(cells[columnAsset], cells[columnCurrency]); name != "" {
-		asset, assetErr = r.assets.resolve(name)
-	} else {
-		asset, assetErr = r.assets.resolveCurrency(cmp.Or(r.assets.named(amount.unit), r.assets.named(headerUnit)))
-	}
-	if assetErr == nil && cells[columnAsset] != "" {
-		assetErr = r.assets.checkUnit(cells[columnCurrency], asset)
-	}
+	asset, assetErr := r.rowAsset(cells, amount.unit, headerUnit)
 	number, amountErr := format.parse(amount)
 	var units ledger.Amount
 	if assetErr == nil && amountErr == nil {
@@ -142,8 +139,22 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 	return Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
 }
 
+func (r *reader) rowAsset(cells []string, amountUnit, headerUnit string) (Asset, error) {
+	switch {
+	case cells[columnAsset] != "":
+		asset, err := r.assets.resolveAsset(cells[columnAsset])
+		if err != nil {
+			return asset, err
+		}
+		return asset, r.assets.checkUnit(cells[columnCurrency], asset)
+	case cells[columnCurrency] != "":
+		return r.assets.resolveCurrencyCell(cells[columnCurrency])
+	}
+	return r.assets.resolveCurrency(cmp.Or(r.assets.named(amountUnit), r.assets.named(headerUnit)))
+}
+
 var (
-	totalsLabel = regexp.MustCompile(`(?i)^((grand |sub-?)?totals?|sum|summe|gesamt(summe)?|totaal|totale|somme)\s*:?$`)
+	totalsLabel = regexp.MustCompile(`(?i)^((grand |control |sub-?)?totals?( amount)?|sum|summe|gesamt(summe)?|totaal|totale|somme)\s*:?$`)
 	errTotals   = errors.New("this looks like a totals row: delete it, or give the payee's address if it is a payment")
 )
 

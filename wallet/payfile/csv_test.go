@@ -12,7 +12,7 @@ import (
 
 func TestCSVAmountsAreParsedInCommonNumberFormats(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	for amount, want := range map[string]string{
 		"1200": "120000", "1200.5": "120050", "1,200.50": "120050", "1.200,50": "120050", "1 200,50": "120050",
 		"1\u202f200,5": "120050", "1'200.50": "120050", "1’200": "120000", "1,200,000": "120000000", "1.200.000": "120000000",
@@ -40,7 +40,7 @@ func TestCSVAmountsAreParsedInCommonNumberFormats(t *testing.T) {
 
 func TestAllAmountsInAFileMustUseTheSameDecimalMark(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	for _, c := range []struct{ amounts, mark, want string }{
 		{"1,200 5.50", "", "pays Bob 120000 EUR, Bob 550 EUR"},
 		{"1,200 5,50", "", "pays Bob 120 EUR, Bob 550 EUR"},
@@ -57,7 +57,7 @@ func TestAllAmountsInAFileMustUseTheSameDecimalMark(t *testing.T) {
 
 func TestCSVPayeeColumnsMustIdentifyOneAccount(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	for text, want := range map[string]string{
 		"amount,to\n1,alice\n2," + bobIBAN + "\n3," + bob:      "pays Alice 100 EUR, Bob 200 EUR, Bob 300 EUR",
 		"amount,Supplier,Wallet\n1,Not In Book," + bob:         "pays Bob 100 EUR",
@@ -114,14 +114,14 @@ func TestCSVAssetIsTakenFromTheFileOrTheAssetFlag(t *testing.T) {
 		{"EURC", "amount\n5 EUR", "pays Bob 500 EURC"},
 		{"EUR", "Amount (cents)\n1", `"cents" is not a currency`},
 	} {
-		o.DefaultAsset = c.flag
+		o.Assets = strings.Fields(c.flag)
 		expect(t, "to,"+strings.ReplaceAll(c.text, "\n", "\nBob,"), o, c.want)
 	}
 }
 
 func TestCSVReferencesAndDatesAreValidated(t *testing.T) {
 	o := options(t)
-	o.DefaultAsset = "EUR"
+	o.Assets = []string{"EUR"}
 	for text, want := range map[string]string{
 		"Invoice No.,memo\n00123,private":       "pays Bob 100 EUR 00123",
 		"description\nprivate":                  "pays Bob 100 EUR",

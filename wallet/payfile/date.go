@@ -72,9 +72,9 @@ func (r *reader) checkExecutionDate(at cell) error {
 	if r.isNoDate(at.text) {
 		return nil
 	}
-	d := r.dateOf(at.text, csvDates)
+	d := r.dateOf(at.date(), csvDates)
 	if !d.past && !d.future {
-		d = r.dateWithTime(at.text)
+		d = r.dateWithTime(at.date())
 	}
 	if d.today && d.future && !r.Strict {
 		at.warn("which can mean today or a later date, but the payment is made immediately")
@@ -89,11 +89,20 @@ func (r *reader) checkDate(text string, d dateReading) error {
 	case d.past && d.future:
 		return fmt.Errorf("execution date %q is ambiguous, and may be in the future: write it as year-month-day", text)
 	case d.future:
-		return fmt.Errorf("execution date %s is in the future, but payments are made immediately: run the command on that date", text)
+		return fmt.Errorf("execution date %s is in the future, but payments are made immediately: %s", text, r.waitAdvice())
 	case !d.past:
 		return fmt.Errorf("execution date %s is not a date: write it like %s", crypto.Quote(text), r.Today.Format(time.DateOnly))
 	}
 	return nil
+}
+
+// waitAdvice names the time zone, which may not be the one that the user expects.
+func (r *reader) waitAdvice() string {
+	zone := r.Today.Location().String()
+	if zone == "Local" || zone == "" {
+		zone = r.Today.Format("MST")
+	}
+	return fmt.Sprintf("run the command on that date (it is now %s in the time zone %s)", r.Today.Format("2006-01-02 15:04"), zone)
 }
 
 var (
@@ -144,10 +153,10 @@ func (r *reader) isNoDate(text string) bool {
 
 // date checks a known column for the execution date.
 func (r *rowCheck) date(at cell) {
-	switch d := r.readDate(at.text); {
+	switch d := r.readDate(at.date()); {
 	case r.isNoDate(at.text):
 	case d.future && !d.past:
-		r.stop(at, "which is in the future, but payments are made immediately", "run the command on that date")
+		r.stop(at, "which is in the future, but payments are made immediately", r.waitAdvice())
 	case d.future && !d.today, !d.past:
 		r.doubt(at, "which may be in the future, but payments are made immediately")
 	}
@@ -155,7 +164,7 @@ func (r *rowCheck) date(at cell) {
 
 // paidOn stops at the date of an earlier payment. It only doubts today's or a later date, which a payroll can have in such a column.
 func (r *rowCheck) paidOn(at cell) {
-	switch d := r.readDate(at.text); {
+	switch d := r.readDate(at.date()); {
 	case r.isNoDate(at.text):
 	case d.past && !d.today && !r.openStated:
 		r.stop(at, "so the row is already paid", deleteRow+", or clear this cell if the amount is the unpaid rest of the bill")

@@ -41,3 +41,32 @@ func TestAmbiguousDateThatCanBeTodayWarnsUnlessStrict(t *testing.T) {
 	o.Today = o.Today.AddDate(0, 0, -8) // on 2 March, this is either last month or later today
 	expect(t, withColumn("Payment date", "02/03/2026 18:00"), o, "is ambiguous")
 }
+
+func TestColumnDecidesTheOrderOfDayAndMonth(t *testing.T) {
+	const paysTwice = paysBob + ", Bob 100 EUR"
+	for _, header := range []string{"Payment date", "Transfer date"} { // only the first is read
+		for dates, want := range map[string]string{
+			"28/12/2025;09/03/2026":            paysTwice,
+			"03/09/2026 08:00;12/28/2025":      paysTwice,
+			"28-12-2025;10-03-2026":            paysTwice,
+			"12/28/25;10.03.2026":              paysTwice,
+			"12/28/2025;10/03/2026":            "is in the future",
+			"03/10/26;28/12/25":                "is in the future",
+			"28/12/2025;12/28/2025;01/01/2026": `the day first in "28/12/2025" on line 2, but the month first in "12/28/2025" on line 3`,
+		} {
+			text := withColumn(header, dates)
+			expect(t, text, inEuros(t), want)
+			if f, _ := readText(text, inEuros(t)); want == paysTwice && (f.Doubts != nil || f.Notes != nil) {
+				t.Errorf("%q: %+v", text, f)
+			}
+		}
+	}
+	expect(t, withColumn("Paid on", "03/09/2026;28/12/2026"), inEuros(t), paysTwice) // later dates are only doubtful
+	expect(t, withColumn("Paid on", "03/09/2026;12/28/2026"), inEuros(t), "so the row is already paid")
+}
+
+func TestFutureDateIsRejectedWithTheTimeZone(t *testing.T) {
+	for _, header := range []string{"Payment date", "Transfer date"} {
+		expect(t, withColumn(header, "2026-03-11"), inEuros(t), "it is now 2026-03-10 12:00 in the time zone +0100")
+	}
+}

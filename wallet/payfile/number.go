@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -121,13 +122,14 @@ type amountCell struct {
 	text, number, unit string
 }
 
-// splitAmount splits text. The number is empty if the two parts cannot be told apart.
-func splitAmount(line int, text string, asset Asset) amountCell {
+// splitAmount splits an amount that is in one of the assets. The number is empty if the two parts cannot be told apart.
+func splitAmount(line int, text string, assets ...Asset) amountCell {
 	c := amountCell{line: line, text: text}
 	inUnit := func(r rune) bool { return r == '$' || r > '9' && unicode.In(r, unicode.Letter, unicode.Sc) }
 	// If the symbol is USD1, then "USD1 200" could be 200 or 1,200.
-	unclear := strings.ContainsFunc(asset.Symbol, unicode.IsDigit) && strings.ContainsFunc(text, inUnit) &&
-		strings.Contains(strings.ToUpper(text), asset.Symbol)
+	unclear := strings.ContainsFunc(text, inUnit) && slices.ContainsFunc(assets, func(asset Asset) bool {
+		return strings.ContainsFunc(asset.Symbol, unicode.IsDigit) && strings.Contains(strings.ToUpper(text), asset.Symbol)
+	})
 	if unclear || len(text) > maxAmountBytes {
 		return c
 	}

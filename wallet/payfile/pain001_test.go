@@ -145,7 +145,7 @@ func TestPain001CurrencyMustNotContradictTheAssetFlag(t *testing.T) {
 		{"EUR", "USD", "--asset is USD, but the file names a different asset"},
 		{"CHF", "USD", "the amount is in CHF"},
 	} {
-		o.DefaultAsset = c.flag
+		o.Assets = strings.Fields(c.flag)
 		expect(t, strings.ReplaceAll(version03, "EUR", c.currency), o, c.want)
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/csvfile"
+	"github.com/tallystick/tallystick/internal/currency"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -51,12 +52,23 @@ type Asset struct {
 // money to a payee.
 func (a Asset) Money() crypto.Address { return cmp.Or(a.Reserve, a.Address) }
 
+// Denotes reports whether an upper-case text is the asset's currency. Any text other than a currency code must be the symbol
+// of the asset or of its reserve asset.
+func (a Asset) Denotes(text string) bool {
+	if currency.IsCode(text) {
+		return slices.Contains(a.currencies(), text)
+	}
+	return text != "" && (text == a.Symbol || text == a.ReserveSymbol)
+}
+
+func (a Asset) currencies() []string { return currency.Codes(a.Symbol, a.ReserveSymbol) }
+
 // Options contains everything that Read needs in addition to the file.
 type Options struct {
-	Book         *addressbook.Book // --address-book; may be nil
-	Payer        crypto.Address    // the paying account
-	Spender      crypto.Address    // the sender of payments under an allowance, or zero
-	DefaultAsset string            // --asset; may be empty
+	Book    *addressbook.Book // --address-book; may be nil
+	Payer   crypto.Address    // the paying account
+	Spender crypto.Address    // the sender of payments under an allowance, or zero
+	Assets  []string          // --asset: at most one symbol or address for each currency
 	// Asset resolves a symbol or an address, and is called once for each. An error that wraps ErrUnknownAsset is a
 	// problem of the row. Any other error aborts the read.
 	Asset func(name string) (Asset, error)
@@ -110,6 +122,12 @@ type File struct {
 	Doubts  []csvfile.Problem
 	Notes   []string // sentences that the user should read before confirming
 	Message string   // the digest of a pain.001 file's message ID, or empty
+
+	// ByCurrency lists the assets that rows have only because the symbol is their currency, and Options.Assets has no asset
+	// in that currency.
+	ByCurrency []Asset
+	// AboveHeader describes the lines above the header that may be payments. They are not in Rows.
+	AboveHeader []csvfile.Problem
 }
 
 // Read reads the payments in the file at path. It returns an error if the options are invalid, an asset lookup
@@ -169,11 +187,8 @@ func newReader(o Options) (*reader, error) {
 	}
 	o.RowLimit = cmp.Or(o.RowLimit, MaxRows)
 	a := &assets{find: o.Asset, cache: map[string]Asset{}, units: map[Asset]string{}}
-	if o.DefaultAsset != "" {
-		var err error
-		if a.fallback, err = o.Asset(o.DefaultAsset); err != nil {
-			return nil, fmt.Errorf("--asset: %w", err)
-		}
+	if err := a.selectAssets(o.Assets); err != nil {
+		return nil, err
 	}
 	return &reader{Options: o, assets: a, dates: map[string]dateReading{}}, nil
 }
@@ -197,7 +212,8 @@ func (r *reader) read(source io.Reader) (*File, error) {
 	if len(r.file.Rows) == 0 && len(r.file.Problems) == 0 {
 		r.reject(0, errors.New("the file contains no payments"))
 	}
-	r.reject(0, r.assets.checkDefaultUsed())
+	r.reject(0, r.assets.checkSelectedUsed())
+	r.file.ByCurrency = r.assets.byCurrency
 	r.file.Notes = append(r.file.Notes, r.assets.notes...)
 	if i := slices.IndexFunc(r.file.Rows, func(row Row) bool { return row.To == r.Payer }); i >= 0 {
 		r.note("The payee on line %d is the paying account.", r.file.Rows[i].Line)

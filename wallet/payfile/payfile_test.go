@@ -52,6 +52,13 @@ func findAsset(name string) (Asset, error) {
 			return asset, nil
 		}
 	}
+	for i, deposit := range [][2]string{{"USDA", "USD"}, {"NORD", "USD"}, {"EURX", "USD"}, {"SBD", "USD"}, {"USD2", "USD"}, {"SUED", "EUR"}, {"WEST", "GBPX"}} {
+		if asset := (Asset{Address: crypto.Address{1: byte(i + 1)}, Symbol: deposit[0], Decimals: 2}); name == asset.Symbol || name == asset.Address.String() {
+			reserve, err := findAsset(deposit[1])
+			asset.Reserve, asset.ReserveSymbol = reserve.Address, reserve.Symbol
+			return asset, err
+		}
+	}
 	return Asset{}, ErrUnknownAsset
 }
 
@@ -120,7 +127,7 @@ func TestReadRejectsUnusableInput(t *testing.T) {
 		t.Error(err)
 	}
 	expect(t, "to,amount\n", o, "the file contains no payments")
-	o.DefaultAsset = "XYZ"
+	o.Assets = []string{"XYZ"}
 	expect(t, version03, o, "error: --asset: unknown asset")
 	o.DecimalMark = "dot"
 	expect(t, version03, o, "must be point or comma")

@@ -3,27 +3,43 @@ package payfile
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/tallystick/tallystick/client/addressbook"
 	"github.com/tallystick/tallystick/internal/csvfile"
 )
 
-// checkTitle rejects the rows above the header that have an account and a number in the columns of a payment. Other text
-// beside a number may be a title, such as a company and a year, so it causes only a warning.
+// checkTitle checks the rows above the header that have a payee and a number in the columns of a payment. A row with an
+// account is rejected. A row with an unknown name may also be a title, so the caller decides.
 func (r *reader) checkTitle(title []csvfile.Row) {
 	for _, row := range title {
 		identifiers := row.Cells[columnTo : columnName+1]
-		amount := splitAmount(row.Line, strings.Trim(row.Cells[columnAmount], "-()"), Asset{})
+		amount := splitAmount(row.Line, strings.Trim(row.Cells[columnAmount], "-()"))
 		if len(numberFormat{}.readings(amount.number)) == 0 || strings.Join(identifiers, "") == "" {
 			continue
 		}
-		if _, err := r.rowPayee(row.Cells); err == nil || slices.ContainsFunc(identifiers, addressbook.ResemblesAddress) {
+		switch _, err := r.rowPayee(row.Cells); {
+		case err == nil || slices.ContainsFunc(identifiers, addressbook.ResemblesAddress):
 			r.reject(row.Line, errors.New(csvfile.AboveHeader))
-		} else if !errors.Is(err, errTotals) {
+		case !errors.Is(err, errTotals):
 			r.note("Check line %d: it could be a payment of %.50q, but is not paid because it is above the header.", row.Line, amount.text)
+			if !r.isOrdinaryTitle(row.Cells) {
+				r.file.AboveHeader = append(r.file.AboveHeader, csvfile.Problem{Line: row.Line,
+					Cause: csvfile.AboveHeader + ", or confirm the file with the total from your books in --expect-total"})
+			}
 		}
 	}
+}
+
+// isOrdinaryTitle reports whether a row with a name and a number is a label and its value, such as "Batch:,12", or has
+// nothing but a name and the current year or an adjacent one.
+func (r *reader) isOrdinaryTitle(cells []string) bool {
+	if strings.HasSuffix(strings.Join(cells[columnTo:columnName+1], ""), ":") {
+		return true
+	}
+	year, _ := strconv.Atoi(cells[columnAmount])
+	return year >= r.Today.Year()-1 && year <= r.Today.Year()+1 && strings.Join(cells[columnAmount+1:], "") == ""
 }
 
 // checkLabels checks the lines above the header that start with a header for the asset or the execution date, such as

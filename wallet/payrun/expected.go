@@ -15,7 +15,7 @@ import (
 
 // expectedTotal is one value of --expect-total.
 type expectedTotal struct {
-	asset  string // a symbol or an address; empty for the file's only asset
+	asset  string // a symbol, an address or a currency; empty for the file's only asset
 	amount string // a decimal number
 }
 
@@ -55,7 +55,21 @@ func (f *ExpectedTotals) Check(ctx context.Context, node Node, plan Plan) ([]csv
 	if err != nil {
 		return nil, err
 	}
-	return compareTotals(actual, expected), nil
+	plan.Rows = slices.Clone(plan.Rows)
+	for i, row := range plan.Rows {
+		plan.Rows[i].Asset = countedAs(row.Asset, expected)
+	}
+	return compareTotals(plan.Totals(plan.AllRows()), expected), nil
+}
+
+// countedAs returns the asset towards whose total a row counts. A deposit asset without an expected total counts towards
+// that of its reserve asset.
+func countedAs(asset payfile.Asset, expected []Total) payfile.Asset {
+	reserve := slices.IndexFunc(expected, func(total Total) bool { return total.Asset.Address == asset.Reserve })
+	if _, found := totalOf(asset, expected); found || reserve < 0 {
+		return asset
+	}
+	return expected[reserve].Asset
 }
 
 // resolve returns the expected totals for a file that has the given totals.
@@ -67,7 +81,7 @@ func (f *ExpectedTotals) resolve(ctx context.Context, node Node, actual []Total)
 			return nil, invalid(errors.New("the file pays several assets, so give each total as ASSET=AMOUNT"))
 		}
 		if value.asset != "" {
-			if total.Asset, err = findAsset(ctx, node, value.asset); errors.Is(err, payfile.ErrUnknownAsset) {
+			if total.Asset, err = findAssetOrCurrency(ctx, node, value.asset, actual); errors.Is(err, payfile.ErrUnknownAsset) {
 				return nil, invalid(err)
 			} else if err != nil {
 				return nil, err
@@ -82,6 +96,16 @@ func (f *ExpectedTotals) resolve(ctx context.Context, node Node, actual []Total)
 		expected = append(expected, total)
 	}
 	return expected, nil
+}
+
+// findAssetOrCurrency is like findAsset, but resolves a currency that is not an asset to the file's asset in that currency.
+func findAssetOrCurrency(ctx context.Context, node Node, name string, actual []Total) (payfile.Asset, error) {
+	asset, err := findAsset(ctx, node, name)
+	i := slices.IndexFunc(actual, func(total Total) bool { return total.Asset.Denotes(strings.ToUpper(name)) })
+	if errors.Is(err, payfile.ErrUnknownAsset) && i >= 0 {
+		return actual[i].Asset, nil
+	}
+	return asset, err
 }
 
 // compareTotals returns a problem for each asset whose totals differ. An asset that a list omits has a total of zero.

@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -25,5 +26,37 @@ func TestPaymentTotalsMustMatchTheExpectedTotalsForEveryAsset(t *testing.T) {
 	}
 	if compareTotals([]Total{{Overflow: true}}, []Total{{}}) == nil {
 		t.Error("a total that overflows equals zero")
+	}
+}
+
+func TestDepositAssetCountsTowardsTheExpectedTotalOfItsCurrency(t *testing.T) {
+	o := newOffice(t)
+	a, b := must(findAsset(t.Context(), o, o.newBank(1).asset.Symbol)), must(findAsset(t.Context(), o, o.newBank(1).asset.Symbol))
+	inYen := payfile.Asset{Address: crypto.Address{1}, Symbol: "EAST", Decimals: 2, Reserve: crypto.Address{2}, ReserveSymbol: "WJPY"}
+	for _, c := range []struct {
+		rows   []payfile.Asset // of one cent each
+		totals string
+		match  bool
+	}{
+		{[]payfile.Asset{a, a}, "USD=0.02", true},
+		{[]payfile.Asset{a, b, usd}, "USD=0.03", true},
+		{[]payfile.Asset{a, b, usd}, "USD=0.02 " + a.Symbol + "=0.01", true},
+		{[]payfile.Asset{inYen}, "JPY=0.01", true},
+		{[]payfile.Asset{a, usd}, "USD=0.01", false},
+		{[]payfile.Asset{a}, b.Symbol + "=0.01", false},
+		{[]payfile.Asset{usd}, a.Symbol + "=0.01", false},
+	} {
+		plan, totals := o.plan(numbered(len(c.rows))...), ExpectedTotals{}
+		for i, asset := range c.rows {
+			plan.Rows[i].Asset = asset
+		}
+		for total := range strings.FieldsSeq(c.totals) {
+			if err := totals.Set(total); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if problems, err := totals.Check(t.Context(), o, plan); err != nil || (problems == nil) != c.match || plan.Rows[0].Asset != c.rows[0] {
+			t.Errorf("%+v: %v, %v", c, problems, err)
+		}
 	}
 }

@@ -22,6 +22,10 @@ for (const form of document.querySelectorAll("form.fields")) {
   }
 }
 
+// A file's execution dates are in the clerk's time zone.
+const zone = document.getElementById("zone");
+if (zone) zone.value = Intl.DateTimeFormat().resolvedOptions().timeZone ?? "";
+
 // A browser may show a connection error instead of the service's answer to a large upload.
 const file = document.getElementById("file");
 file?.addEventListener("change", () => {
