@@ -83,7 +83,8 @@ func TestAPIReturns503ForTimesNotYetIndexed(t *testing.T) {
 				continue
 			}
 			checked++
-			target := withParameter(base, p.Name, "2024-01-01")
+			midnight := map[string]string{"time": "T00:00", "to": "T00:00"}[p.Name]
+			target := withParameter(base, p.Name, "2024-01-01"+midnight)
 			w := h.get(target)
 			wantHeight(t, target, w, http.StatusServiceUnavailable, 1)
 			h.check(t, path, target, w)
@@ -91,7 +92,7 @@ func TestAPIReturns503ForTimesNotYetIndexed(t *testing.T) {
 				if strings.HasSuffix(path, ".xml") && day == "2999-01-01" {
 					continue // camt.053 rejects a period that has not begun
 				}
-				if w := h.get(withParameter(base, p.Name, day)); w.Code != http.StatusOK ||
+				if w := h.get(withParameter(base, p.Name, day+midnight)); w.Code != http.StatusOK ||
 					strings.Contains(w.Body.String(), `"provisional":true`) != provisional {
 					t.Errorf("%s with %s=%s: %d %.200s", path, p.Name, day, w.Code, w.Body)
 				}

@@ -16,7 +16,7 @@ import (
 // RecordDateParams select a moment in a time zone.
 type RecordDateParams struct {
 	Day    string `query:"day" maxLength:"10" example:"2026-01-31" doc:"The record date: the end of this day. Use only one of 'day', 'time' and 'height'"`
-	Time   string `query:"time" maxLength:"40" doc:"The record time, inclusive: Unix seconds or an RFC 3339 time"`
+	Time   string `query:"time" maxLength:"40" doc:"The record time, inclusive: Unix seconds or an RFC 3339 time. A date without a time is rejected; use 'day' for the end of a day"`
 	Height string `query:"height" pattern:"^[0-9]{1,16}$" doc:"Return the state after this block"`
 	ZoneParam
 }

@@ -34,7 +34,7 @@ func (p OrderedParams) page() query.Page {
 // PeriodParams select a period of block times.
 type PeriodParams struct {
 	From string `query:"from" maxLength:"40" example:"2026-01-31" doc:"The start of the period, inclusive: Unix seconds, an RFC 3339 time, or a date (midnight UTC)"`
-	To   string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period, in the same formats as 'from'. A date means the start of that day; 'lastDay' includes the day"`
+	To   string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period: Unix seconds or an RFC 3339 time. A date without a time is rejected; use 'lastDay' to include a whole day"`
 	// FirstDay and LastDay are both included in full.
 	FirstDay string `query:"firstDay" maxLength:"10" example:"2026-01-01" doc:"The first day of the period (UTC); an alternative to 'from'"`
 	LastDay  string `query:"lastDay" maxLength:"10" example:"2026-01-31" doc:"The last day of the period (UTC), inclusive; an alternative to 'to'"`
@@ -43,15 +43,12 @@ type PeriodParams struct {
 // times returns the period's bounds. The end is the last second of LastDay if that is set, and otherwise To.
 func (in PeriodParams) times(p *parser) (from, to *ledger.UnixTime) {
 	from, _ = p.timeOrDay("from", in.From, "firstDay", in.FirstDay)
-	_, to = p.timeOrDay("to", in.To, "lastDay", in.LastDay)
+	to = p.end("to", in.To, "lastDay", in.LastDay)
 	if from != nil && to != nil && *from > *to {
 		p.fail("to", in.To+in.LastDay, "the period ends before it begins")
 	}
 	if to != nil && *to == 0 {
 		p.fail("to", in.To, "must be later than 0; omit it for a period without an end")
-	}
-	if _, isDate := ParseDay(in.To); isDate && in.To == in.From+in.FirstDay {
-		p.fail("to", in.To, "means the start of that day, where the period also begins; use lastDay="+in.To+" to include the day")
 	}
 	p.requireClosed(to, p.zone.startsDay)
 	return from, to
@@ -72,13 +69,13 @@ func (in LastBlockParam) firstPage(p *parser) query.Page {
 // MomentParams select a past height or time.
 type MomentParams struct {
 	Height string `query:"height" pattern:"^[0-9]{1,16}$" doc:"Return the state after this block. Use only one of 'height', 'time' and 'day'"`
-	Time   string `query:"time" maxLength:"40" doc:"Return the state at this time: Unix seconds, an RFC 3339 time, or a date (midnight UTC)"`
+	Time   string `query:"time" maxLength:"40" doc:"Return the state at this time: Unix seconds or an RFC 3339 time. A date without a time is rejected; use 'day' for the end of a day"`
 	Day    string `query:"day" maxLength:"10" example:"2026-01-31" doc:"Return the state at the end of this day (UTC)"`
 }
 
 func (in MomentParams) moment(p *parser) (m query.Moment) {
 	if m.Height = optional(p, "height", in.Height, parseNumber[ledger.Height]); m.Height == nil {
-		_, m.Time = p.timeOrDay("time", in.Time, "day", in.Day)
+		m.Time = p.end("time", in.Time, "day", in.Day)
 	}
 	p.requireClosed(m.Time, p.zone.startsDay)
 	return m

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/query"
@@ -93,6 +94,17 @@ func (p *parser) timeOrDay(name, value, dayName, day string) (first, last *ledge
 		p.fail(dayName, day, "must be a date such as 2026-01-31")
 	}
 	return &start, new(end - 1)
+}
+
+// parser.end is timeOrDay for the end of a period, or for a moment. It rejects a date in the time parameter, because
+// some callers mean the start of that day and others its end. A wrong guess would omit the day, or book it twice.
+func (p *parser) end(name, value, dayName, day string) *ledger.UnixTime {
+	_, last := p.timeOrDay(name, value, dayName, day)
+	if _, isDate := ParseDay(value); isDate {
+		p.fail(name, value, fmt.Sprintf("is a date without a time; use %s=%s to include that day, or %s=%sT00:00 for its start",
+			dayName, value, name, value))
+	}
+	return last
 }
 
 // requireClosed fails if t is a cut-off time that has passed, but a block can still be added before it. Books are

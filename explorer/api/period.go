@@ -60,7 +60,7 @@ type ZoneParam struct {
 // ZonedPeriodParams select a period of block times in a time zone.
 type ZonedPeriodParams struct {
 	From     string `query:"from" maxLength:"40" example:"2026-01-31" doc:"The start of the period, inclusive: Unix seconds, an RFC 3339 time, or a date (its first second)"`
-	To       string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period, in the same formats as 'from'. A date means the start of that day; 'lastDay' includes the day"`
+	To       string `query:"to" maxLength:"40" example:"2026-02-01T12:00:00Z" doc:"The end of the period: Unix seconds or an RFC 3339 time. A date without a time is rejected; use 'lastDay' to include a whole day"`
 	FirstDay string `query:"firstDay" maxLength:"10" example:"2026-01-01" doc:"The first day of the period; an alternative to 'from'"`
 	LastDay  string `query:"lastDay" maxLength:"10" example:"2026-01-31" doc:"The last day of the period, inclusive; an alternative to 'to'"`
 	Period   preset `query:"period" doc:"A period relative to the date of the request; an alternative to the other bounds. Weeks start on Monday"`

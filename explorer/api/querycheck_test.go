@@ -58,7 +58,7 @@ func TestRequestsWithOneClearMeaningAreAnswered(t *testing.T) {
 		"/payments?reference=SALARY&reference=SALARY&cursor=&":                   `"count":2`,
 		"/payments?reference=SALARY&from=0&to=9999999999":                        `"count":2`,
 		"/payments?reference=SALARY&from=2025-10-20&lastDay=2025-10-20":          `"count":2`,
-		"/payments?reference=SALARY&from=2025-10-20&to=2025-10-21":               `"count":2`,
+		"/payments?reference=SALARY&from=2025-10-20&to=2025-10-21T00:00":         `"count":2`,
 		"/payments?reference=SALARY&from=2025-10-20T00:00:00%2B01:00":            `"count":2`,
 		"/payments?reference=SALARY&from=2025-10-21T00:00:00":                    `"count":0`,
 		aliceAccount + "/balances?height=3&time=&day=":                           `"height":3,`,
@@ -81,7 +81,6 @@ func TestRequestsThatWouldBeMisreadAreRejectedWithTheirCause(t *testing.T) {
 		"/blocks?to=202510201200":                                           "too large",
 		"/payments?from=2025-10-20T12:00:00+01:00":                          "%2B",
 		"/payments?from=2025-10-26T02:30:00&timeZone=Europe/Berlin":         "as in 2025-10-26T02:30:00+02:00",
-		"/payments?from=2025-10-20&to=2025-10-20":                           "use lastDay=2025-10-20",
 		aliceAccount + "/statement.csv?asset=EUR&from=20251001&to=20251101": "with hyphens",
 		aliceAccount + "/statement?asset=EUR&to=0":                          "omit it",
 		aliceAccount + "/balances?height=&time=&day=":                       "is empty",
@@ -154,7 +153,7 @@ func TestADayThatHasEndedIsReportedOnlyOnceItIsFinal(t *testing.T) {
 		const berlin = "&timeZone=Europe/Berlin"
 		closing := map[string]string{
 			aliceAccount + "/statement.csv?asset=EUR&period=lastMonth" + berlin:      "YEAR-END",
-			aliceAccount + "/statement.xml?asset=EUR&to=2026-01-01" + berlin:         "CLBD",
+			aliceAccount + "/statement.xml?asset=EUR&to=2026-01-01T00:00" + berlin:   "CLBD",
 			aliceAccount + "/statement.csv?asset=EUR&to=2026-01-01T00:00:00%2B01:00": "YEAR-END",
 			aliceAccount + "/statement.csv?asset=EUR&to=1767222000":                  "YEAR-END",
 			"/payments.csv?to=2025-12-31T23:59:59%2B01:00":                           "YEAR-END",

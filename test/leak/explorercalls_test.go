@@ -149,7 +149,9 @@ func (c *chain) textsFor(pattern string, p *huma.Param, s subject) []string {
 		return []string{fmt.Sprint(s.height)}
 	case "from", "firstDay":
 		return []string{c.started.Add(-2 * day).UTC().Format("2006-01-02")}
-	case "to", "lastDay", "day", "time", "at":
+	case "to", "time":
+		return []string{c.started.Add(2*day).UTC().Format("2006-01-02") + "T00:00"}
+	case "lastDay", "day", "at":
 		return []string{c.started.Add(2 * day).UTC().Format("2006-01-02")}
 	case "limit", "points", "blocks":
 		return []string{"2"}
