@@ -13,6 +13,7 @@ package jsonfile
 import (
 	"bytes"
 	"encoding"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -55,7 +56,9 @@ func narrow(unmarshal func([]byte, any) error, data []byte, t reflect.Type, err 
 		return located
 	}
 	e := &Error{Line: lineAt(data, len(data)-len(bytes.TrimLeft(data, whitespace))), Err: err}
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+	if _, ok := errors.AsType[base64.CorruptInputError](err); ok { // encoding/json reports it as a wrong type
+		e.Err = errors.New("expected a string in base64")
+	} else if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		e.Path, e.Err = wrong.Field, fmt.Errorf("expected %s, found %s", describeType(wrong.Type), describeValue(wrong.Value))
 	} else if _, ok := errors.AsType[*json.SyntaxError](err); ok { // CometBFT parses numbers inside strings
 		e.Err = fmt.Errorf("expected %s", describeType(t))

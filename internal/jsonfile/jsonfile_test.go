@@ -93,6 +93,14 @@ func TestJSONErrorsIncludeTheLineNumberAndFieldName(t *testing.T) {
 	}
 }
 
+func TestInvalidBase64IsNotReportedAsAWrongType(t *testing.T) {
+	var v struct{ Keys [][]byte }
+	const want = "line 1: keys[1]: expected a string in base64"
+	if err := Unmarshal([]byte(`{"keys": ["AAAA", "A!"]}`), &v); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
 func TestLineNumberOfAJSONFieldIsFoundFromItsPath(t *testing.T) {
 	for path, want := range map[string]int{"name": 1, "assets[1]": 3, "assets[1].decimals": 4, "limits.max": 6, "assets[2]": 0, "names": 0} {
 		if got := Line([]byte(valid), path); got != want {

@@ -3,8 +3,10 @@ package eth
 import (
 	"bytes"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -45,8 +47,8 @@ func ParseCall(raw []byte, chainID uint64) (*Call, error) {
 	if len(raw) == 0 || raw[0] != '{' {
 		return nil, errors.New("is not an object")
 	}
-	if err := json.Unmarshal(raw, &given); err != nil {
-		return nil, fmt.Errorf("cannot be read: %s", fieldOf(err))
+	if err := jsonv2.Unmarshal(raw, &given, locatingErrors); err != nil {
+		return nil, fmt.Errorf("cannot be read: %s", describeField(err))
 	}
 	switch {
 	case given.Data != nil && given.Input != nil && !bytes.Equal(*given.Data, *given.Input):
@@ -91,9 +93,22 @@ func (c *Call) parse(from, to, value *json.RawMessage) (err error) {
 	return nil
 }
 
-func fieldOf(err error) string {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Field != "" {
-		return fmt.Sprintf("field %q is not 0x-prefixed hex", wrong.Field)
+// locatingErrors makes json/v2 accept what encoding/json accepts. Unlike that package, it reports the position of an
+// error from a type's own UnmarshalJSON.
+var locatingErrors = jsonv2.JoinOptions(json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+
+// describeField names the field that caused a decoding error, and its expected form.
+func describeField(err error) string {
+	wrong, ok := errors.AsType[*jsonv2.SemanticError](err)
+	if !ok {
+		return "it is not valid JSON"
 	}
-	return "a field is not 0x-prefixed hex, or is not in Ethereum's format"
+	form := "a 0x-prefixed hex number below 2^256 without leading zeros"
+	switch wrong.GoType {
+	case reflect.TypeFor[hexutil.Bytes]():
+		form = "0x-prefixed hex with an even number of digits"
+	case reflect.TypeFor[jsonList]():
+		form = "an array"
+	}
+	return fmt.Sprintf("field %q is not %s", wrong.JSONPointer.LastToken(), form)
 }

@@ -185,6 +185,23 @@ func TestParseCallAcceptsOnlyValidEthCallArguments(t *testing.T) {
 	}
 }
 
+func TestParseCallNamesAMalformedField(t *testing.T) {
+	for form, fields := range map[string][]string{
+		"0x-prefixed hex with an even number": {"data", "input"},
+		"a 0x-prefixed hex number":            {"chainId", "gasPrice", "maxFeePerGas", "maxPriorityFeePerGas"},
+		"an array":                            {"blobVersionedHashes", "authorizationList"},
+	} {
+		for _, field := range fields {
+			for _, value := range []string{`"0"`, `"0xzz"`, `7`, `true`, `{"inner":1}`} {
+				text := `{"unknown":1,"to":null,"` + field + `":` + value + `,"gas":"0x1"}`
+				if _, err := ParseCall([]byte(text), 1); err == nil || !strings.Contains(err.Error(), `field "`+field+`" is not `+form) {
+					t.Errorf("%s: %v", text, err)
+				}
+			}
+		}
+	}
+}
+
 func FuzzCall(tf *testing.F) {
 	f := fuzztest.New(tf)
 	f.Add([]byte(`{"from":"0x0100000000000000000000000000000000000000","value":"0x1","data":"0x"}`))
