@@ -42,6 +42,7 @@
 // Follow reads the ledger as one stream of notices, each with a cursor, and resumes
 // automatically when a connection or node is lost. A program that stores the cursor
 // atomically with the effects of each notice processes every notice exactly once.
+// Following receipts requires that cursor, or one that names the first block.
 //
 // # Bound API keys
 //

@@ -33,6 +33,7 @@ const (
 	NameRecord      = "record"      // PayOptions.Record failed
 
 	NameTooManyDrafts = "tooManyDrafts" // Build has no nonce left to reserve
+	NameStartRequired = "startRequired" // Follow needs a cursor for receipts
 
 	NameIdempotencyKey      = "idempotencyKey"      // the key is invalid, or other options do not allow one
 	NameIdempotencyConflict = "idempotencyConflict" // the key belongs to another payment or network

@@ -27,7 +27,7 @@ const (
 	maxRetryDelay = 10 * time.Second
 )
 
-// Follow streams the ledger from options.Cursor, or from the latest block,
+// Follow streams the ledger after options.Cursor,
 // until ctx ends or the caller stops iterating. It yields every notice exactly
 // once and in order, even if connections or nodes are lost: it resumes from the
 // cursor of the last yielded notice, on the same node or the next. A program
@@ -38,9 +38,12 @@ const (
 // yields notices that contain only a cursor: the first gives the starting
 // position, and later ones report progress through blocks with no matches.
 //
+// Receipts requires a cursor, so that a program that has lost its cursor cannot skip deposits. To start at block
+// h, pass &wire.Cursor{Height: h, Index: wire.IndexBlockBegin}. NewBlocks without a cursor starts after the latest block.
+//
 // The caller may process notices slowly: nothing more is read in the meantime,
 // and Follow resubscribes if the node drops the subscription. An error is an
-// *Error and ends the sequence. It means that ctx has ended, that no node
+// *Error and ends the sequence. It means that ctx has ended, that the cursor is missing (NameStartRequired), that no node
 // accepts the options, that every node has pruned the requested blocks, or that
 // a recovery has replaced the block of a yielded notice (NameHistoryChanged).
 // A cursor alone cannot show such a change, so use FollowChecked if you store it.
@@ -97,6 +100,11 @@ type follower struct {
 // run follows one node after another until it hits a permanent error. It
 // returns nil if the caller stops iterating.
 func (f *follower) run(ctx context.Context) error {
+	if f.kind == Receipts && f.options.Cursor == nil {
+		return &Error{Name: NameStartRequired, Message: "following receipts without a cursor could skip deposits",
+			Hint: "set Cursor to the stored cursor, or to &wire.Cursor{Height: h, Index: wire.IndexBlockBegin}, " +
+				"with h = 1 to read all receipts, or the height from Status plus 1 to skip the existing ones"}
+	}
 	nodes := f.client.nodes
 	next, delay := int(f.client.current.Load()), minRetryDelay
 	tried, refused := 0, 0 // nodes tried in this round, and how many returned a permanent error

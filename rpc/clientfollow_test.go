@@ -149,7 +149,7 @@ func TestFollowReportsRejectedSubscription(t *testing.T) {
 	}
 	ends(t.Context(), "invalidParams", "newHeads", wire.SubscribeOptions{})
 	ends(t.Context(), "invalidParams", client.NewBlocks, wire.SubscribeOptions{Account: &alice})
-	ends(t.Context(), "invalidParams", client.Receipts, wire.SubscribeOptions{Reference: new(string)})
+	ends(t.Context(), "invalidParams", client.Receipts, wire.SubscribeOptions{Reference: new(string), Cursor: &wire.Cursor{}})
 	h.node.mu.Lock()
 	h.node.done[1] = nil
 	h.node.mu.Unlock()
