@@ -107,16 +107,20 @@ func (n *node) dialOptions() []rpc.ClientOption {
 	case ok:
 		transport = transport.Clone()
 	case n.authorities == nil:
-		return options
+		return append(options, withTransport(http.DefaultTransport))
 	default:
 		transport = &http.Transport{Proxy: http.ProxyFromEnvironment, ForceAttemptHTTP2: true}
 	}
 	transport.MaxIdleConns, transport.MaxIdleConnsPerHost = idleConns, idleConns
-	n.http = &http.Client{Transport: transport}
+	n.transport = transport
 	if n.authorities != nil {
 		transport.TLSClientConfig = Options{Authorities: n.authorities}.TLS()
 	}
-	return append(options, rpc.WithHTTPClient(n.http))
+	return append(options, withTransport(transport))
+}
+
+func withTransport(transport http.RoundTripper) rpc.ClientOption {
+	return rpc.WithHTTPClient(&http.Client{Transport: ExplainRedirects(transport)})
 }
 
 // refusedKey returns the error for a request whose API key the node rejected, or nil if err is any other error.

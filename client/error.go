@@ -210,6 +210,12 @@ func asError(ctx context.Context, url string, err error) *Error {
 	if called, ok := errors.AsType[rpc.Error](err); ok {
 		return fromNode(url, called)
 	}
+	if redirect, ok := errors.AsType[*redirectError](err); ok {
+		return redirect.at(url)
+	}
+	if redirect := handshakeRedirect(err); redirect != nil {
+		return redirect.at(url)
+	}
 	var status rpc.HTTPError
 	if errors.As(err, &status) && status.StatusCode < 500 && status.StatusCode != 429 {
 		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: endpointHint, cause: err}
@@ -222,10 +228,13 @@ func asError(ctx context.Context, url string, err error) *Error {
 	if errors.As(err, &syntax) || errors.As(err, &kind) {
 		return badAnswer(url, err)
 	}
-	e := &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: %s", url, reason(err)), Node: url, Hint: unreachableHint, cause: err}
-	var dial *net.OpError
-	e.unsent = errors.As(err, &dial) && dial.Op == "dial"
-	return e
+	return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: %s", url, reason(err)), Node: url, Hint: unreachableHint,
+		cause: err, unsent: isDialError(err)}
+}
+
+func isDialError(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return ok && failed.Op == "dial"
 }
 
 // reason returns the text of err without the URL, which the caller already

@@ -31,9 +31,9 @@ type node struct {
 	probe atomic.Pointer[statusProbe] // the latest; nil if there has been none
 	pacer pacer
 
-	mu   sync.Mutex // guards the fields below
-	conn *rpc.Client
-	http *http.Client // used by conn; nil for the default client
+	mu        sync.Mutex // guards the fields below
+	conn      *rpc.Client
+	transport *http.Transport // used by conn; nil for an application's custom default transport
 }
 
 // newNode checks the address; it does not connect.
@@ -121,7 +121,7 @@ func (n *node) close() {
 		n.conn.Close()
 		n.conn = nil
 	}
-	if n.http != nil { // go-ethereum's client leaves its connections open
-		n.http.CloseIdleConnections()
+	if n.transport != nil { // go-ethereum's client leaves its connections open
+		n.transport.CloseIdleConnections()
 	}
 }

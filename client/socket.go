@@ -55,6 +55,9 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 		if refused := refusedKey(n.url, n.key != "", rpc.HTTPError{StatusCode: response.StatusCode, Status: response.Status, Body: body}); refused != nil {
 			return nil, refused
 		}
+		if isRedirect(response.StatusCode) {
+			return nil, &redirectError{text: describeRedirect(response) + ", which a WebSocket does not follow"}
+		}
 		if response.StatusCode < 500 && response.StatusCode != http.StatusTooManyRequests {
 			return nil, &Error{Name: NameAnswer,
 				Message: fmt.Sprintf("node %s: WebSocket handshake failed: HTTP status %s", n.url, response.Status),

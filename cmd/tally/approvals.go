@@ -116,8 +116,10 @@ func approvalsCommand(c *cobra.Command, prepare func(argument string) (path stri
 			return err
 		}
 		request.Header = client.Header(access.APIKey)
-		response, err := (&http.Client{Timeout: f.timeout, Transport: &http.Transport{TLSClientConfig: access.TLS()}}).Do(request)
+		transport := client.ExplainRedirects(&http.Transport{TLSClientConfig: access.TLS()})
+		response, err := (&http.Client{Timeout: f.timeout, Transport: transport}).Do(request)
 		if err != nil {
+			err = fmt.Errorf("%s: %w", site, errors.Unwrap(err)) // a *url.Error can quote a redirect's target, with its secrets
 			return exitError(exitUnreachable, err, "check --service; it is safe to run this command again")
 		}
 		defer response.Body.Close()

@@ -145,7 +145,11 @@ func fetchHealth(ctx context.Context, url string, limit time.Duration) (monitor.
 		err = json.Unmarshal(body, &h)
 	}
 	if err != nil || response.StatusCode != http.StatusOK && response.StatusCode != http.StatusServiceUnavailable {
-		return h, fmt.Errorf("%s %w (%s)", url, errNoReport, response.Status)
+		status := response.Status
+		if redirect := response.Request.Response; redirect != nil {
+			status += fmt.Sprintf(", after a redirect with HTTP status %d", redirect.StatusCode)
+		}
+		return h, fmt.Errorf("%s %w (%s)", url, errNoReport, status)
 	}
 	return h, nil
 }

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -221,6 +223,11 @@ func TestPythonExampleFollowsTheRulesForIdempotencyKeys(t *testing.T) {
 	pending := func(tx *ledger.Tx) fault {
 		return answering(findMethod, object{"result": object{"status": "pending", "raw": wire.Bytes(tx.Raw)}}, nil)
 	}
+
+	t.Log("an error names a redirect")
+	proxy := httptest.NewServer(http.RedirectHandler(b.url, http.StatusMovedPermanently))
+	defer proxy.Close()
+	b.worker("alice", proxy.URL, 0).expect(b.order("redirected", 1), "unknown", "HTTP status 301 is a redirect")
 
 	t.Log("a new payment does not wait for the second node")
 	var sent atomic.Bool

@@ -39,6 +39,8 @@ function isRefusal(status: number, error: unknown): boolean {
   return status >= 400 && status < 500 && !transientCodes.includes(status);
 }
 
+const redact = (url: URL) => (url.href === `${url.origin}/` ? url.href : `${url.origin}/…`);
+
 export class Endpoint {
   /** Identifies the node in errors. It omits the URL's path and query, which may contain a gateway's token. */
   readonly url: string;
@@ -56,7 +58,7 @@ export class Endpoint {
     const [, path, key] = /^(.*\/)key\/([^/]+)\/?$/.exec(url.pathname) ?? [];
     if (path) url.pathname = path;
     this.#target = url.href;
-    const shown = url.href === `${url.origin}/` ? url.href : `${url.origin}/…`;
+    const shown = redact(url);
     const ambiguous = earlier.some((other) => other.url === shown && other.#target !== url.href);
     this.url = ambiguous ? `${shown}#${earlier.length + 1}` : shown;
     this.#apiKey = key ?? apiKey;
@@ -96,7 +98,7 @@ export class Endpoint {
   }
 
   async #exchange(method: string, params: unknown[], signal?: AbortSignal): Promise<unknown> {
-    const { status, text } = await this.#post(stringifyJson({ jsonrpc: "2.0", id: 1, method, params }), signal);
+    const { status, text, redirect } = await this.#post(stringifyJson({ jsonrpc: "2.0", id: 1, method, params }), signal);
     let reply: Record<string, unknown> = {};
     try {
       reply = this.parse(text, `HTTP status ${status}`);
@@ -104,9 +106,21 @@ export class Endpoint {
       if (status !== 200 || reply.result === undefined) throw this.invalidAnswer(`HTTP status ${status}, without a result`);
       return reply.result;
     } catch (error) {
-      if (!(error instanceof NodeError) || error.code !== "answer" || !isRefusal(status, reply.error)) throw error;
-      throw new GatewayRefusal("answer", error.message, { node: this.url, cause: error.cause });
+      if (!(error instanceof NodeError)) throw error;
+      const mayBeCausedByRedirect = error.code === "answer" || (error.code === "keyMissing" && this.#apiKey !== undefined);
+      if (!mayBeCausedByRedirect) throw error;
+      const message = redirect ? this.#describeRedirect(redirect, status) : error.message;
+      const Failure = error.code === "answer" && isRefusal(status, reply.error) ? GatewayRefusal : NodeError;
+      throw new Failure(error.code, message, { node: this.url, rpcCode: error.rpcCode, data: error.data, cause: error.cause });
     }
+  }
+
+  // fetch turns most redirected requests into a GET, and sends no API key to another origin. The target's path and query are
+  // omitted, because they may contain a token.
+  #describeRedirect(target: URL, status: number): string {
+    const slash = target.pathname === `${new URL(this.#target).pathname}/` ? " (the same path, ending in a slash)" : "";
+    const advice = "use the URL of the node's JSON-RPC endpoint itself, or correct the proxy";
+    return `node ${this.url} redirected the request to ${redact(target)}${slash}, which gave no result (HTTP status ${status}): ${advice}`;
   }
 
   parse(text: string, context: string): Record<string, unknown> {
@@ -138,12 +152,13 @@ export class Endpoint {
     return new NodeError("unreachable", `node ${this.url} did not respond: ${reason}`, { node: this.url, cause });
   }
 
-  async #post(body: string, parent?: AbortSignal): Promise<{ status: number; text: string }> {
+  async #post(body: string, parent?: AbortSignal): Promise<{ status: number; text: string; redirect: URL | undefined }> {
     const headers = { "content-type": "application/json", ...(this.#apiKey && { authorization: `Bearer ${this.#apiKey}` }) };
     try {
       return await withTimeout(requestTimeoutMs, parent, async (signal) => {
         const response = await fetch(this.#target, { method: "POST", headers, body, signal });
-        return { status: response.status, text: await readText(response) };
+        const redirect = response.redirected ? new URL(response.url) : undefined;
+        return { status: response.status, text: await readText(response), redirect };
       });
     } catch (cause) {
       throw this.unreachable(cause);

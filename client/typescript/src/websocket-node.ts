@@ -44,7 +44,10 @@ class NodeWebSocket {
     };
     this.#request = (url.startsWith("https:") ? httpsRequest : httpRequest)(url, { headers, agent: false })
       .on("error", fail)
-      .on("response", ({ statusCode }) => fail(new Error(`the WebSocket was refused with HTTP status ${statusCode}`)))
+      .on("response", ({ statusCode = 0 }) => {
+        const outcome = statusCode >= 300 && statusCode < 400 ? "redirected" : "refused";
+        fail(new Error(`the WebSocket was ${outcome} with HTTP status ${statusCode}`));
+      })
       .on("upgrade", (response, socket, head) => {
         this.#socket = socket.on("error", fail).setNoDelay();
         socket.unshift(head);

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from http import HTTPStatus
 from typing import Any
 
-from requests import HTTPError
+from requests import HTTPError, Response
 from web3 import HTTPProvider
 from web3.types import RPCEndpoint
 from websockets.exceptions import WebSocketException
@@ -112,8 +112,9 @@ class Node:
         self._network = network
         self._authorization = {"Authorization": f"Bearer {api_key}"} if api_key else {}
         headers = {"Content-Type": "application/json", **self._authorization}
-        self._http = HTTPProvider(url, {"headers": headers, "timeout": TIMEOUT_SECONDS})
-        self._quick_http = HTTPProvider(url, {"headers": headers, "timeout": SHORT_TIMEOUT_SECONDS})
+        options = {"headers": headers, "hooks": {"response": _reject_redirect_to_get}}
+        self._http = HTTPProvider(url, {**options, "timeout": TIMEOUT_SECONDS})
+        self._quick_http = HTTPProvider(url, {**options, "timeout": SHORT_TIMEOUT_SECONDS})
 
     def call(self, method: str, *params: object, quick: bool = False) -> Any:
         return self._batch(self._quick_http if quick else self._http, [(method, params)])[0]
@@ -159,6 +160,12 @@ def _within_rate_limit[T](request: Callable[[], T]) -> T:
                 raise
             time.sleep(retry + error.retry_after_ms / 1000)  # a batch needs more than the one call that is promised
     return request()
+
+
+def _reject_redirect_to_get(response: Response, **_: object) -> None:
+    """The message omits the redirect's target, which may contain a gateway's token."""
+    if response.status_code in {HTTPStatus.MOVED_PERMANENTLY, HTTPStatus.FOUND, HTTPStatus.SEE_OTHER}:
+        raise NodeError("invalidAnswer", f"HTTP status {response.status_code} is a redirect; use the node's exact URL")
 
 
 def _post(http: HTTPProvider, calls: list[tuple[str, object]]) -> list[Any]:
