@@ -41,7 +41,7 @@ func registeredMetrics(t *testing.T) map[string]metric {
 	secret, webhooks, archive := filepath.Join(t.TempDir(), "secret"), filepath.Join(t.TempDir(), "webhooks.toml"), t.TempDir()
 	for file, text := range map[string]string{
 		secret:   "whsec_" + strings.Repeat("A", 32),
-		webhooks: fmt.Sprintf("[[webhook]]\nname = 'erp'\nurl = 'http://%s'\nsecret_file = '%s'\n", devnettest.FreeAddress(t), secret),
+		webhooks: fmt.Sprintf("[[webhook]]\nname = 'erp'\nurl = 'http://%s'\nsecret_file = '%s'\nfrom = 1\n", devnettest.FreeAddress(t), secret),
 	} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)

@@ -59,11 +59,9 @@ func (n *Node) openServices() error {
 		return err
 	}
 	if readers := n.options.BlockReaders; readers != nil {
-		if err := readers.Open(n.data, n.api, n.backend, n.source(), n.registry); err != nil {
-			return err
-		}
+		return readers.Open(n.data, n.api, n.backend, n.source(), n.registry)
 	}
-	return n.data.ClearRestored()
+	return nil
 }
 
 func (n *Node) startServices() error {

@@ -36,13 +36,9 @@ func (s *Services) Open(d *datadir.Dir, server *api.Server, b *backend.Backend, 
 	if err != nil || len(hooks) == 0 {
 		return err
 	}
-	restored, err := d.Restored()
-	if err != nil {
-		return err
-	}
 	s.webhooks, err = webhook.New(hooks, webhook.Options{
-		Dir: d.Home.WebhooksDir(), Restored: restored, NetworkID: b.Net.ID, ChainID: b.Net.ChainID, NodeID: b.NodeID,
-		Feed: server.RPC.Feed(), Logger: d.Log.With("module", "webhook"), Metrics: metrics,
+		Dir: d.Home.WebhooksDir(), NetworkID: b.Net.ID, ChainID: b.Net.ChainID, NodeID: b.NodeID,
+		Feed: server.RPC.Feed(), Logger: d.Log.With("module", "webhook"), Metrics: metrics, CatchingUp: b.Trailing,
 	})
 	return err
 }

@@ -191,7 +191,7 @@ func (r *rehearsal) setUpReplica() {
 		write(r.t, r.file(name+".key"), key.Secret)
 	}
 	write(r.t, r.file("shop.secret"), rand.Text()+rand.Text())
-	write(r.t, r.file("webhooks.toml"), fmt.Sprintf("[[webhook]]\nname = %q\nurl = %q\nsecret_file = %q\naccount = %q\n",
+	write(r.t, r.file("webhooks.toml"), fmt.Sprintf("[[webhook]]\nname = %q\nurl = %q\nsecret_file = %q\naccount = %q\nfrom = 1\n",
 		"shop", "http://127.0.0.1:"+webhookPort, "shop.secret", address(shopAccount)))
 	r.configure(officeReplica, func(c *config.Config) {
 		c.RPC.KeysFile, c.RPC.TLSCert, c.RPC.TLSKey = "../apikeys.toml", "../cert.pem", "../key.pem"

@@ -15,9 +15,9 @@ var stuckReasons = []struct{ label, problem, remedy string }{
 		"find the error in the node's log and fix the receiver; delivery resumes automatically"},
 	{webhook.StuckTooLarge, "its receiver rejects a single notice as too large (HTTP 413)",
 		"raise the request size limit of the receiver or its proxy above the size in the node's log; delivery resumes automatically"},
-	{webhook.StuckPruned, "this node does not retain the blocks after the webhook's cursor, or has no cursor after a join or a restore",
-		"fetch any notices that this node lacks from another node, then stop this node, set the cursor in data/webhooks/ " +
-			"(or the webhook's `from`, if the cursor is null) and restart it; see docs/payments/webhooks.md#stuck-webhooks"},
+	{webhook.StuckPruned, "it has neither a cursor nor a valid `from`, or this node does not retain the blocks after its cursor",
+		"follow the error in the node's log, which names the `from` to set, or fetch the pruned notices from another node " +
+			"and advance the cursor in data/webhooks/; then restart this node; see docs/payments/webhooks.md#stuck-webhooks"},
 	{webhook.StuckHistoryChanged, "a recovery replaced blocks before the webhook's cursor",
 		"stop this node, rewind the receiver and the cursor in data/webhooks/ to the first lost block, and restart it; see docs/recover/lost-payments.md#webhooks"},
 }

@@ -26,7 +26,7 @@ func TestStuckWebhookIsReportedUntilItRecovers(t *testing.T) {
 	n := newNetwork(t, 1)
 	for name, content := range map[string]string{
 		"erp.secret":    "a secret of sufficient length",
-		"webhooks.toml": fmt.Sprintf("[[webhook]]\nname = 'erp'\nurl = %q\nsecret_file = 'erp.secret'\nkind = 'newBlocks'\n", receiver.URL),
+		"webhooks.toml": fmt.Sprintf("[[webhook]]\nname = 'erp'\nurl = %q\nsecret_file = 'erp.secret'\nkind = 'newBlocks'\nfrom = 1\n", receiver.URL),
 	} {
 		if err := os.WriteFile(filepath.Join(string(n.Home(0)), name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)

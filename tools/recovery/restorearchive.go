@@ -82,9 +82,6 @@ func (r *archiveRestore) run(ctx context.Context, n *offline) (err error) {
 	if err := signer.PauseRestored(n.Home.ValidatorPauseFile()); err != nil {
 		return err
 	}
-	if err := datadir.MarkRestored(n.Home); err != nil {
-		return err
-	}
 	snapshots, err := snapshot.NewReplay(n.snapshotOptions(), r.last, r.lastTime)
 	if err != nil {
 		return err

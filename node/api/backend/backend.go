@@ -62,6 +62,9 @@ func (b *Backend) Network() *ledger.Network { return b.Net }
 
 func (b *Backend) Height() ledger.Height { return b.Index.Height() }
 
+// Trailing reports whether blocks above Height may exist, on the network or only outside the index.
+func (b *Backend) Trailing() bool { return b.Behind() || b.Height() < b.Store.Height() }
+
 func (b *Backend) Status(context.Context) (*wire.Status, error) {
 	s := &wire.Status{
 		ChainID: b.Net.ChainID, NetworkID: b.Net.ID, CatchingUp: b.Behind(), Causes: b.Causes(),

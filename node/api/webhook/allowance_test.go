@@ -68,7 +68,9 @@ func TestAllowanceEventsReachOwnerSpenderAndMember(t *testing.T) {
 		r := newReceiver(t, func(int) int { return http.StatusOK })
 		h := r.hook(name)
 		h.Filter, h.From = filter, from(1)
-		stop := start(t, (&rig{source: c, dir: t.TempDir()}).sender(t, h))
+		g := newRig(t, 0)
+		g.source = c
+		stop := start(t, g.sender(t, h))
 		eventually(t, "three notices", func() bool { return len(r.cursors()) == 3 })
 		stop()
 		var notices []wire.Notice

@@ -8,8 +8,12 @@ import (
 
 	"github.com/tallystick/tallystick/internal/atomicfile"
 	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
+
+// cursorExtension follows the webhook's name in the name of its cursor file.
+const cursorExtension = ".json"
 
 // cursorFile stores a webhook's cursor.
 type cursorFile struct {
@@ -23,6 +27,14 @@ type cursorRecord struct {
 	wire.Cursor `json:"cursor"`
 	Block       passedBlock `json:"block,omitzero"`
 	Restored    *origin     `json:"restored,omitempty"` // set by datadir.MarkRestoredCursors, until the next write
+
+	Rejected *rejectedFrom `json:"rejected,omitempty"` // only with a null cursor
+}
+
+// rejectedFrom records that a webhook's `from` was beyond the next block. It must stay rejected after the chain has passed it.
+type rejectedFrom struct {
+	From      ledger.Height `json:"from"`
+	NextBlock ledger.Height `json:"nextBlock"`
 }
 
 // origin identifies a cursor as it was in a backup.
@@ -37,10 +49,7 @@ func (r cursorRecord) isForeign(nodeID string) bool {
 	return r.Restored != nil && r.Restored.NodeID != nodeID && r.Restored.Cursor == r.Cursor
 }
 
-// errCursorLost means that a webhook had no cursor after a join or a restore.
-var errCursorLost = errors.New("the webhook has no cursor, and the node's data was restored")
-
-// read returns the cursor. ok is false if the file does not exist. The error is errCursorLost after markLost.
+// read returns the file's content. ok is false if the file does not exist, or its cursor is null.
 func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	text, err := textfile.Read(f.path, maxFileBytes)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -51,18 +60,18 @@ func (f cursorFile) read() (c cursorRecord, ok bool, err error) {
 	}
 	var r struct {
 		cursorRecord
-		Cursor *wire.Cursor `json:"cursor"` // nil if lost
+		Cursor *wire.Cursor `json:"cursor"`
 	}
 	if err := json.Unmarshal(text, &r); err != nil || r.NetworkID == "" || r.Cursor != nil && r.Cursor.Index < wire.IndexBlockBegin {
 		return c, false, fmt.Errorf("webhook cursor %s is damaged: set it to the last cursor "+
 			"that the receiver processed, {\"networkId\":%q,\"cursor\":{\"height\":…,\"index\":…}}, "+
-			"or delete it to reset the webhook", f.path, f.network)
+			"or delete it and set the webhook's `from`", f.path, f.network)
 	}
 	if r.NetworkID != f.network {
-		return c, false, fmt.Errorf("webhook cursor %s belongs to the network %q, not %q: delete it to reset the webhook", f.path, r.NetworkID, f.network)
+		return c, false, fmt.Errorf("webhook cursor %s belongs to the network %q, not %q: delete it and set the webhook's `from`", f.path, r.NetworkID, f.network)
 	}
 	if r.Cursor == nil {
-		return c, false, errCursorLost
+		return r.cursorRecord, false, nil
 	}
 	r.cursorRecord.Cursor = *r.Cursor
 	return r.cursorRecord, true, nil
@@ -73,9 +82,9 @@ func (f cursorFile) write(c wire.Cursor, block passedBlock) error {
 	return f.replace(cursorRecord{NetworkID: f.network, Cursor: c, Block: block})
 }
 
-// markLost stores a null cursor, so that a later start does not take the webhook for a new one.
-func (f cursorFile) markLost() error {
-	return f.replace(map[string]any{"networkId": f.network, "cursor": nil})
+// reject stores a null cursor, and the reason for it.
+func (f cursorFile) reject(r *rejectedFrom) error {
+	return f.replace(map[string]any{"networkId": f.network, "cursor": nil, "rejected": r})
 }
 
 func (f cursorFile) replace(content any) error {

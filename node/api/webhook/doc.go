@@ -28,8 +28,10 @@
 // independently, so a receiver needs one cursor for each network and webhook.
 //
 // The file also has the hash of the cursor's block. If a recovery replaces that block, the webhook stops,
-// because it would skip the new blocks up to its cursor. A webhook also stops if it has neither a cursor nor a
-// configured start after a join or a restore, because the cursor may have been lost with the node's data.
+// because it would skip the new blocks up to its cursor.
+//
+// A webhook without a cursor needs a configured start, which must not be beyond the next block. There is no
+// default, because a webhook that was renamed or has lost its cursor looks like a new one.
 //
 // Each webhook is one goroutine that reads the feed at its receiver's pace. Only the current delivery is
 // held in memory, and its size is limited. URLs come only from the operator's configuration, never from

@@ -42,8 +42,7 @@ type Hook struct {
 	// receipts and block events that match Filter.
 	Blocks bool
 	Filter feed.Filter
-	// From is the first block to send if there is no cursor yet. If From is nil, the webhook starts with the
-	// next block.
+	// From is the first block to send if there is no cursor yet. A webhook with neither does not start.
 	From *ledger.Height
 }
 
@@ -190,12 +189,4 @@ func (t *hookTable) parseSelection(h *Hook) error {
 		h.From = new(ledger.Height(*t.From))
 	}
 	return nil
-}
-
-// initialCursor returns the cursor of a webhook that has no cursor file yet.
-func (h *Hook) initialCursor(newest ledger.Height) wire.Cursor {
-	if h.From != nil {
-		return wire.Cursor{Height: uint64(*h.From), Index: wire.IndexBlockBegin}
-	}
-	return wire.Cursor{Height: uint64(newest), Index: wire.IndexBlockEnd}
 }

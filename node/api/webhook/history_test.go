@@ -1,13 +1,13 @@
 package webhook
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/feed"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // recovered simulates a chain after disaster recovery: blocks above the height `kept` have different hashes.
@@ -38,12 +38,12 @@ func TestWebhookStopsIfTheBlockAtItsCursorWasReplaced(t *testing.T) {
 		"a node that was behind":        {from: from(1), kept: 7, resumes: 8},
 		"a pruned block":                {kept: 5, gone: 7, resumes: 8},
 		"a cursor of an older release":  {kept: 5, resumes: 8, edit: func(r *cursorRecord) { r.Block = passedBlock{} }},
-		"a cursor that has been edited": {kept: 6, resumes: 7, edit: func(r *cursorRecord) { r.Index = wire.IndexBlockBegin }},
+		"a cursor that has been edited": {kept: 6, resumes: 7, edit: func(r *cursorRecord) { r.Height = 7 }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g, r := newRig(t, 7), newReceiver(t, func(int) int { return 200 })
 			hook := r.hook("erp")
-			hook.From = c.from
+			hook.From = cmp.Or(c.from, from(8))
 			s := g.sender(t, hook)
 			stop, file := start(t, s), s.hooks[0].file
 			var record cursorRecord

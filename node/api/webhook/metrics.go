@@ -13,7 +13,7 @@ const StuckMetric = "tallystick_webhook_stuck"
 const (
 	StuckFailing  = "failing"   // stuckAfter consecutive attempts failed
 	StuckTooLarge = "too_large" // the receiver answered a single notice with HTTP 413
-	StuckPruned   = "pruned"    // the blocks after the cursor are not retained, or the cursor is lost
+	StuckPruned   = "pruned"    // the blocks after the cursor are not retained, or there is neither a cursor nor a valid start
 
 	StuckHistoryChanged = "history_changed" // the cursor's block has another hash
 )

@@ -39,11 +39,7 @@ func TestLongScanDoesNotDelayDeliveries(t *testing.T) {
 	stop := start(t, sender)
 	eventually(t, "the receipt is sent", func() bool { return len(r.cursors()) == 1 })
 	eventually(t, "the cursor follows", func() bool {
-		c, ok, err := sender.hooks[0].file.read()
-		if err != nil || !ok {
-			t.Fatal(ok, err)
-		}
-		return c.Height >= maxScanBlocks
+		return storedCursor(t, sender).Height >= maxScanBlocks
 	})
 	close(s.release)
 	stop()

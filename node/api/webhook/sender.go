@@ -2,7 +2,6 @@ package webhook
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -47,13 +46,14 @@ var defaultTiming = timing{timeout: 30 * time.Second, minRetry: time.Second, max
 // Options are a Sender's dependencies.
 type Options struct {
 	Dir       string // holds the cursor files; created if missing
-	Restored  bool   // this is the first start after a join or a restore
 	NetworkID string
 	ChainID   uint64
 	NodeID    string
 	Feed      *feed.Feed
 	Logger    *slog.Logger
 	Metrics   prometheus.Registerer // optional
+
+	CatchingUp func() bool // reports whether the network may have blocks that Feed lacks
 }
 
 // Sender sends the deliveries of all configured webhooks.
@@ -73,7 +73,8 @@ type hookSender struct {
 	file     cursorFile
 	acked    wire.Cursor   // the last acknowledged cursor, as stored in file
 	loaded   passedBlock   // the block in file at startup
-	lost     bool          // file has no cursor, so the webhook must not run
+	isNew    bool          // file had no usable cursor at startup
+	rejected *rejectedFrom // from file; nil if it has none
 	height   atomic.Uint64 // of acked
 	scanned  atomic.Uint64 // the last block after which nothing was left to deliver
 	items    []feed.Item   // the current block's unsent notices
@@ -84,7 +85,7 @@ type hookSender struct {
 	stuck    string // the reason published in StuckMetric, or empty
 }
 
-// New loads each webhook's cursor, or writes its initial one.
+// New loads each webhook's cursor.
 func New(hooks []Hook, o Options) (*Sender, error) {
 	s := &Sender{options: o, timing: defaultTiming}
 	s.client = &http.Client{
@@ -100,40 +101,18 @@ func New(hooks []Hook, o Options) (*Sender, error) {
 	}
 	_ = atomicfile.RemoveTemporary(o.Dir) // only the node writes here; a leftover is harmless
 	for _, h := range hooks {
-		file := cursorFile{filepath.Join(o.Dir, h.Name+".json"), o.NetworkID}
-		w := &hookSender{Hook: h, Sender: s, file: file, log: o.Logger.With("webhook", h.Name)}
-		stored, err := w.loadCursor()
-		if w.lost = errors.Is(err, errCursorLost); err != nil && !w.lost {
+		w := &hookSender{Hook: h, Sender: s, file: s.cursorFile(h.Name), log: o.Logger.With("webhook", h.Name), limit: sizeLimit{bytes: maxBytes}}
+		if err := w.loadCursor(); err != nil {
 			return nil, err
 		}
-		w.acked = stored.Cursor
-		w.loaded = stored.Block
-		w.limit = sizeLimit{bytes: maxBytes}
-		w.height.Store(stored.Height)
 		s.hooks = append(s.hooks, w)
 	}
 	s.registerMetrics(o.Metrics)
 	return s, nil
 }
 
-// loadCursor returns the stored cursor. If there is none, it stores the starting point at once, so that no notice is
-// missed if the node stops before the first delivery. After a join or a restore, a webhook without a cursor may have
-// lost it, and starting at the next block would skip notices. Unless From is set, the error is then errCursorLost.
-func (w *hookSender) loadCursor() (cursorRecord, error) {
-	stored, ok, err := w.file.read()
-	lost := errors.Is(err, errCursorLost)
-	if err != nil && !lost {
-		return stored, err
-	}
-	lost = lost || stored.isForeign(w.options.NodeID)
-	if ok && !lost {
-		return stored, nil
-	}
-	if w.From == nil && (lost || w.options.Restored) {
-		return cursorRecord{}, cmp.Or(w.file.markLost(), errCursorLost)
-	}
-	initial := w.initialCursor(w.options.Feed.Height())
-	return cursorRecord{Cursor: initial}, w.file.write(initial, passedBlock{})
+func (s *Sender) cursorFile(name string) cursorFile {
+	return cursorFile{filepath.Join(s.options.Dir, name+cursorExtension), s.options.NetworkID}
 }
 
 // Needs returns, by webhook name, the highest block that the webhook no longer needs.
@@ -166,12 +145,10 @@ func (s *Sender) Run(ctx context.Context) error {
 // error. The other webhooks keep running.
 func (w *hookSender) reportGap(err error) bool {
 	var reason, message string
-	switch {
-	case errors.Is(err, errCursorLost):
+	switch start, hasNoStart := errors.AsType[*startError](err); {
+	case hasNoStart:
 		reason = StuckPruned
-		message = "the webhook has stopped because it has no cursor after a join or a restore; " +
-			"set its `from` to the first block that the receiver still needs, then restart the node; " +
-			"if this node lacks that block, first fetch the missed notices from another node"
+		message = "the webhook has stopped because it could skip notices; " + start.remedy + ", then restart the node"
 	case errors.Is(err, feed.ErrNotKept):
 		reason = StuckPruned
 		message = "the webhook has stopped because the blocks after its cursor are not retained; " +
@@ -190,8 +167,11 @@ func (w *hookSender) reportGap(err error) bool {
 
 // run sends to one webhook until ctx ends, or something fails.
 func (w *hookSender) run(ctx context.Context) error {
-	if w.lost {
-		return errCursorLost
+	if w.isNew {
+		if err := w.storeStart(ctx); err != nil {
+			w.height.Store(0) // delays pruning, because the first block that the receiver needs is unknown
+			return err
+		}
 	}
 	if err := w.checkHistory(ctx); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package webhook
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -192,12 +193,13 @@ type rig struct {
 	dir     string
 	metrics *prometheus.Registry
 
-	restored bool // see Options.Restored
+	catchingUp func() bool
+	log        bytes.Buffer // read it only while no sender runs
 }
 
 func newRig(t testing.TB, top ledger.Height) *rig {
 	c := newChain(top)
-	return &rig{chain: c, source: c, dir: t.TempDir()}
+	return &rig{chain: c, source: c, dir: t.TempDir(), catchingUp: func() bool { return false }}
 }
 
 func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
@@ -213,8 +215,8 @@ func (r *rig) sender(t testing.TB, hooks ...Hook) *Sender {
 func (r *rig) make(t testing.TB, hooks ...Hook) (*Sender, error) {
 	r.metrics = prometheus.NewRegistry()
 	return New(hooks, Options{
-		Dir: r.dir, Restored: r.restored, NetworkID: "test", ChainID: 7, NodeID: "ours", Feed: feed.New(t.Context(), r.source),
-		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Metrics: r.metrics,
+		Dir: r.dir, NetworkID: "test", ChainID: 7, NodeID: "ours", Feed: feed.New(t.Context(), r.source),
+		Logger: slog.New(slog.NewTextHandler(&r.log, nil)), Metrics: r.metrics, CatchingUp: r.catchingUp,
 	})
 }
 
@@ -382,23 +384,6 @@ func seenOnce(t testing.TB, got []wire.Cursor) (out []wire.Cursor) {
 	return out
 }
 
-// A webhook must deliver every event since it was created, even if the node restarts before the first delivery.
-func TestNewWebhookSavesItsCursorBeforeTheFirstDelivery(t *testing.T) {
-	r := newReceiver(t, func(int) int { return 200 })
-	g := newRig(t, 10)
-	g.sender(t, r.hook("erp")) // created, but never run
-	for range 5 {
-		g.chain.grow()
-	}
-	stop := start(t, g.sender(t, r.hook("erp")))
-	want := everything(11, 15)
-	eventually(t, "everything is taken", func() bool { return len(r.cursors()) == len(want) })
-	stop()
-	if got := r.cursors(); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
-
 func TestWebhookSenderRemovesTemporaryFilesLeftByACrash(t *testing.T) {
 	r := newReceiver(t, func(int) int { return 200 })
 	g := newRig(t, 1)
@@ -468,7 +453,8 @@ func TestWebhookStopsIfItsBlocksArePruned(t *testing.T) {
 	g := newRig(t, 20)
 	g.chain.gone = 10
 	old, other := r.hook("old"), r.hook("other")
-	old.From, other.From = from(5), from(15)
+	g.store(t, "old.json", `{"networkId":"test","cursor":{"height":5,"index":-2}}`)
+	other.From = from(15)
 	stop := start(t, g.sender(t, old, other))
 	want := everything(15, 20)
 	eventually(t, "the old one is reported", func() bool { return g.stuck(t) == "pruned old" })

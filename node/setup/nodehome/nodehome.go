@@ -139,9 +139,6 @@ func (h Dir) LedgerDir() string { return filepath.Join(h.DataDir(), "ledger") }
 // WebhooksDir holds each webhook's cursor.
 func (h Dir) WebhooksDir() string { return filepath.Join(h.DataDir(), "webhooks") }
 
-// RestoredFile exists from a join or a restore until the node is next opened.
-func (h Dir) RestoredFile() string { return filepath.Join(h.DataDir(), "restored") }
-
 // IndexDir is the receipt index.
 func (h Dir) IndexDir() string { return filepath.Join(h.DataDir(), "index") }
 

@@ -102,9 +102,6 @@ func moveRestored(home nodehome.Dir) error {
 			return err
 		}
 	}
-	if err := MarkRestored(home); err != nil {
-		return err
-	}
 	last := func(e fs.DirEntry) int {
 		if e.Name() == filepath.Base(staged.LedgerDir()) {
 			return 1

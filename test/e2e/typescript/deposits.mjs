@@ -149,7 +149,7 @@ async function newPruningHome(webhook, secret) {
   writeFileSync(inHome("data/priv_validator_state.json"), '{"height": "0", "round": 0, "step": 0}');
   writeFileSync(inHome("genesis.json"), readFileSync(inHome("genesis.json"), "utf8").replace(/("max_age_\w+": *)"\d+"/g, '$1"2"'));
   writeFileSync(inHome("hook.secret"), `${secret}\n`, { mode: 0o600 });
-  writeFileSync(inHome("webhooks.toml"), `[[webhook]]\nname = "test"\nurl = "${webhook}"\nsecret_file = "hook.secret"\nkind = "newBlocks"\n`);
+  writeFileSync(inHome("webhooks.toml"), `[[webhook]]\nname = "test"\nurl = "${webhook}"\nsecret_file = "hook.secret"\nkind = "newBlocks"\nfrom = 1\n`);
   return inHome(".");
 }
 
