@@ -37,9 +37,10 @@ func (c *Client) Balances(ctx context.Context, account crypto.Address, page wire
 }
 
 // Debits is like History, for the transactions that transferred an asset from an account at or after a block time.
-// A deposit asset also selects the others with the same reserve asset. A page may be empty although another follows.
+// A deposit asset also selects the others with the same reserve asset, and the zero address selects every asset.
+// A page may be empty although another follows.
 func (c *Client) Debits(ctx context.Context, account, asset crypto.Address, since ledger.UnixTime, page wire.Page) (*wire.HistoryPage, error) {
-	return answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page)
+	return answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, assetOrNull(asset), uint64(since), page)
 }
 
 // DebitsTo is like Debits, but lets the node omit the transactions that paid none of the payees. The caller must still
@@ -49,7 +50,7 @@ func (c *Client) DebitsTo(
 	ctx context.Context, account, asset crypto.Address, payees []crypto.Address, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
 	if payees = listable(payees); payees != nil {
-		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees)
+		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, assetOrNull(asset), uint64(since), page, payees)
 		if !rejectsFilter(err, payees, nil) {
 			return debits, err
 		}
@@ -69,13 +70,21 @@ func (c *Client) DebitsLike(
 	ctx context.Context, account, asset crypto.Address, f *DebitFilter, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
 	if payees := listable(f.Payees); f.Sieve != nil {
-		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, asset, uint64(since), page, payees, wire.Bytes(f.Sieve))
+		debits, err := answer[wire.HistoryPage](ctx, c, "ledger_listDebits", account, assetOrNull(asset), uint64(since), page, payees, wire.Bytes(f.Sieve))
 		if !rejectsFilter(err, payees, f.Sieve) {
 			return debits, err
 		}
 		f.Sieve = nil
 	}
 	return c.DebitsTo(ctx, account, asset, f.Payees, since, page)
+}
+
+// assetOrNull returns nil for the zero address.
+func assetOrNull(asset crypto.Address) *crypto.Address {
+	if asset.IsZero() {
+		return nil
+	}
+	return &asset
 }
 
 // listable returns nil unless ledger_listDebits accepts this number of payees.

@@ -172,11 +172,16 @@ func TestConvertedLegsAreDebitsOfThePayerOnly(t *testing.T) {
 		"the banks":        {bob, k.a, []crypto.Address{k.notary, k.bankB, {}}, nil},
 		"another bank":     {bob, k.b, nil, []crypto.Hash{collected.Hash, sent.Hash}},
 		"another currency": {bob, other, nil, nil},
+		"any asset":        {bob, crypto.Address{}, []crypto.Address{k.shop}, []crypto.Hash{collected.Hash, sent.Hash}},
 		"the payee's":      {k.shop, k.b, nil, nil},
 		"the reserve":      {k.notary, k.node.net.Settlement, nil, nil},
 	} {
 		var page wire.HistoryPage
-		h.result(t, &page, "ledger_listDebits", c.account, c.asset, 0, nil, c.payees)
+		var asset any
+		if !c.asset.IsZero() {
+			asset = c.asset
+		}
+		h.result(t, &page, "ledger_listDebits", c.account, asset, 0, nil, c.payees)
 		var got []crypto.Hash
 		for _, item := range page.Items {
 			got = append(got, *item.Hash)

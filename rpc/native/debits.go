@@ -29,11 +29,12 @@ const (
 // debitFilter selects the legs that paid an asset from an account, in blocks whose time is at least `since`. For a
 // deposit asset, it also selects those in the others with the same reserve asset, because they can pay the same bills.
 type debitFilter struct {
-	account, asset crypto.Address
-	reserveAsset   crypto.Address // zero unless the asset is a deposit asset
-	since          ledger.UnixTime
-	payees         map[crypto.Address]bool // nil for any payee
-	sieve          wire.Sieve              // nil for any amount and reference
+	account      crypto.Address
+	asset        crypto.Address // zero for any asset
+	reserveAsset crypto.Address // zero unless the asset is a deposit asset
+	since        ledger.UnixTime
+	payees       map[crypto.Address]bool // nil for any payee
+	sieve        wire.Sieve              // nil for any amount and reference
 }
 
 // debitQuery has the parameters of ledger_listDebits.
@@ -96,7 +97,7 @@ func (f debitFilter) matches(state ledger.Reader, legs []ledger.Leg) (bool, erro
 	for _, leg := range legs {
 		switch {
 		case f.payees != nil && !f.payees[leg.To], f.sieve != nil && !f.sieve.Passes(leg):
-		case leg.Asset == f.asset:
+		case leg.Asset == f.asset, f.asset.IsZero():
 			return true, nil
 		case !f.reserveAsset.IsZero():
 			others[leg.Asset] = true

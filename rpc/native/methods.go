@@ -207,7 +207,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 		{
 			Name: "ledger_listDebits", Handle: jsonrpc.With1(takeDebitQuery, a.listDebits),
 			Params: []jsonrpc.Param{
-				jsonrpc.Required("address", formAddress), jsonrpc.Required("asset", formAddress), jsonrpc.Optional("since", formWholeNumber), paramPage,
+				jsonrpc.Required("address", formAddress), jsonrpc.Optional("asset", formAddress), jsonrpc.Optional("since", formWholeNumber), paramPage,
 				jsonrpc.Optional("payees", formPayees), jsonrpc.Optional("sieve", formSieve),
 			},
 			Heavy: true,

@@ -311,7 +311,7 @@ var nativeDocs = map[string]methodDoc{
 		params: []paramDoc{
 			{"address", schemaOf[crypto.Address](), "The debited account."},
 			{"asset", schemaOf[crypto.Address](), "The asset's address. A deposit asset also selects the others with the same reserve asset, " +
-				"so that a payer that has changed its bank still finds its payments."},
+				"so that a payer that has changed its bank still finds its payments. Defaults to any asset."},
 			{"since", schemaNamed("UnixTime"), "The earliest block time, in Unix seconds. Defaults to 0."},
 			paramPage,
 			{"payees", schemaNamed("Payees"), "Return only the transactions in which the account transferred the asset to one of these 1 to 4096 addresses. " +

@@ -1849,7 +1849,7 @@ export type Methods = {
   /** List the history of an account, asset or reference with full receipts, newest first. */
   ledger_getHistory: { params: [subject: HistorySubject, page?: Page]; result: HistoryPage };
   /** List the transactions that transferred an asset from an account, newest first. */
-  ledger_listDebits: { params: [address: Address, asset: Address, since?: UnixTime, page?: Page, payees?: Payees, sieve?: Sieve]; result: HistoryPage };
+  ledger_listDebits: { params: [address: Address, asset?: Address, since?: UnixTime, page?: Page, payees?: Payees, sieve?: Sieve]; result: HistoryPage };
   /** List this node's pending transactions in order of arrival, with the reason why each is pending. */
   ledger_pending: { params: [filter?: PendingFilter, page?: Page]; result: PendingPage };
   /** List this node's connected and missing peers. */
