@@ -48,6 +48,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	plan.Message = p.file.Message
 	plan.Memo = p.flags.memo
 	plan.Atomic = p.flags.atomic
+	plan.KeepAssets = p.flags.skip // the flag for an edited file, whose assets may have been changed on purpose
 	if p.repeated, err = plan.RepeatedRows(ctx, p.node); err != nil {
 		return err
 	}
@@ -72,23 +73,17 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if err != nil {
 		return p.runFailure(err)
 	}
-	if review.Earlier != nil {
-		if err := p.printResults(review); err != nil {
-			return err
-		}
-		return p.earlierRunFailure(review.Earlier)
-	}
-	if p.flags.resume && !p.run.Resumed && !p.flags.dryRun {
-		return errNothingToResume
-	}
-	if err := p.rejectDoubtfulRows(review); err != nil {
+	if err := p.earlyFailure(review); err != nil {
 		return err
 	}
 	if err := p.assess(ctx, review); err != nil {
 		return err
 	}
 	p.printSummary(review)
-	if obstacle := cmp.Or(p.obstacle(review), p.flags.accept.check(p.findings)); obstacle != nil || p.flags.dryRun {
+	if review.Stop == payrun.CauseNone && len(review.Problems) > 0 {
+		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
+	}
+	if obstacle := cmp.Or(p.stopFailure(review), p.flags.accept.check(p.findings)); obstacle != nil || p.flags.dryRun {
 		if err := p.printResults(review); err != nil {
 			return err
 		}
@@ -109,6 +104,11 @@ func (p *payCommand) reviewOptions() payrun.ReviewOptions {
 	o := payrun.ReviewOptions{Period: time.Duration(p.flags.period), Recurring: p.flags.recurring, Progress: p.progress.status}
 	o.Abandon = func(started time.Time) bool { return p.flags.restart && !p.flags.recent(started) }
 	o.AcceptShortHistory = slices.Contains(p.flags.accept.harms, consequence.ShortHistory)
+	o.MustResume = p.flags.resume && !p.flags.dryRun
+	o.Draft = p.flags.out != ""
+	if o.Doubts = p.file.Doubts; len(p.flags.totals) == 0 {
+		o.Unconfirmed = p.repeated
+	}
 	o.StopAtStale = p.flags.skip
 	o.AbandonAll = p.flags.restart && p.flags.repeat && !p.flags.skip
 	if p.flags.skip && p.flags.repeat {

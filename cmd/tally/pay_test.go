@@ -123,8 +123,8 @@ func TestPayDetectsAssetMismatchesEvenIfListingAssetsFails(t *testing.T) {
 
 func TestShortHistoryErrorSuggestsAFlagThatKeepsThePeriod(t *testing.T) {
 	c := &cobra.Command{}
-	p := &payCommand{c: c, flags: &payFlags{sendFlags: &sendFlags{accept: addAcceptFlag(c)}}, progress: &progress{}}
-	f := asFailure(p.obstacle(&payrun.Review{Uncovered: true}))
+	p := &payCommand{c: c, flags: &payFlags{sendFlags: &sendFlags{accept: addAcceptFlag(c)}}, progress: &progress{}, file: &payfile.File{}, run: &payrun.Run{}}
+	f := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseShortHistory}))
 	_, flag, _ := strings.Cut(f.hint, "missing time, add ")
 	if f.code != exitConfig || f.name != "shortHistory" || strings.Contains(f.hint, "--duplicate-period") || p.reviewOptions().AcceptShortHistory {
 		t.Errorf("%+v", f)
@@ -138,7 +138,7 @@ func TestWrongEncodingErrorSuggestsOnlyAFlagThatLiftsIt(t *testing.T) {
 	for _, recurring := range []bool{false, true} {
 		for matches := range 2 {
 			p := &payCommand{flags: &payFlags{recurring: recurring}, run: &payrun.Run{}}
-			hint := asFailure(p.obstacle(&payrun.Review{Matches: matches, Reused: []payrun.Reuse{{Garbled: true}}})).hint
+			hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseReused, Open: 2, Matches: matches, Reused: []payrun.Reuse{{Garbled: true}}})).hint
 			if strings.Contains(hint, "add --recurring") || strings.Contains(hint, "and --recurring") || !strings.Contains(hint, "--repeat-duplicates") {
 				t.Errorf("--recurring=%t with %d matches: %s", recurring, matches, hint)
 			}
@@ -148,7 +148,7 @@ func TestWrongEncodingErrorSuggestsOnlyAFlagThatLiftsIt(t *testing.T) {
 
 func TestDraftErrorDoesNotSendTheUserBetweenTwoNonces(t *testing.T) {
 	p := &payCommand{flags: &payFlags{sendFlags: &sendFlags{out: "-"}}, run: &payrun.Run{}}
-	hint := asFailure(p.obstacle(&payrun.Review{OnlyDrafts: true, Drafts: []ledger.Nonce{9}, Replacing: true})).hint
+	hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseDrafts, Drafts: []ledger.Nonce{9}, Replacing: true})).hint
 	if strings.Contains(hint, "--nonce 9") || !strings.Contains(hint, "keep --nonce") {
 		t.Error(hint)
 	}

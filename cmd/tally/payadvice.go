@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os/signal"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -30,10 +29,78 @@ func unfinishedRunFailure(run *payrun.Run) error {
 	if run.OtherInvoices {
 		rows = "the same payments with other invoice texts"
 	}
+	count := run.Count()
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
 		err: fmt.Errorf("a run of %s began on %s and is unfinished, with at least %d of %s paid",
-			rows, run.Started.Format(time.DateOnly), run.Count()[payrun.Paid], countOf(len(run.Rows), "row")),
-		hint: "add --resume to finish that run, or --restart if the file is a new set of payments"}
+			rows, run.Started.Format(time.DateOnly), count[payrun.Paid], countOf(len(run.Rows), "row")),
+		hint: fmt.Sprintf("add --resume to finish that run by paying at most %s, or --restart to pay %s if the file is a new set of payments",
+			countOf(len(run.Rows)-count[payrun.Paid]-count[payrun.Skipped], "row"), allRows(len(run.Rows)))}
+}
+
+// toPay completes the advice to use some flags, which would skip this number of the open rows and pay the others.
+func toPay(review *payrun.Review, skipped int) string {
+	if skipped == 0 {
+		return " to pay " + allRows(review.Open)
+	}
+	return fmt.Sprintf(" to pay %s and skip %d", countOf(review.Open-skipped, "row"), skipped)
+}
+
+func allRows(count int) string {
+	if count == 1 {
+		return "1 row"
+	}
+	return "all " + countOf(count, "row")
+}
+
+// skips returns the number of open rows that the flags of toSkip would skip.
+func (f *payFlags) skips(review *payrun.Review) int {
+	if review.Repeating || f.repeat {
+		return review.Later
+	}
+	return review.Matches - len(review.Conflicts)
+}
+
+// toSkipRows is toSkip for a file that needs no edit, so that the effect is known.
+func (f *payFlags) toSkipRows(review *payrun.Review) string {
+	return f.toSkip(review) + toPay(review, f.skips(review))
+}
+
+// toSkipAfterEdit is toSkip for a file from which the user may first delete rows. paid is the number of rows that the file's
+// interrupted run has already paid or skipped.
+func (f *payFlags) toSkipAfterEdit(review *payrun.Review, paid int) string {
+	return f.toSkip(review) + " to skip " + countOf(paid+f.skips(review), "row") + " and pay the rest"
+}
+
+// afterEdit says how to finish the resumed run if its file is edited.
+func (p *payCommand) afterEdit(review *payrun.Review) string {
+	return "leave the other rows unchanged, and " + p.flags.toSkipAfterEdit(review, len(p.run.Rows)-review.Open)
+}
+
+// doubtsHint must not give the file's total, because pasting that would confirm a mistake.
+func (p *payCommand) doubtsHint(review *payrun.Review) (hint string) {
+	if len(p.repeated) > 0 && len(p.flags.totals) == 0 {
+		hint = "if every repeated row is a separate payment, pass the total from your books with --expect-total"
+	}
+	if p.run.Resumed {
+		hint = joinClauses("if you edit the file of this interrupted run, "+p.afterEdit(review), hint)
+	}
+	return hint
+}
+
+// duplicatesHint says how to pay a file that has rows which match earlier payments.
+func (f *payFlags) duplicatesHint(review *payrun.Review) string {
+	if len(review.Withheld) > 0 {
+		return withheldHint(review.Withheld) + "; then " + f.toSkipRows(review)
+	}
+	if review.Unfinished.IsZero() {
+		return "add --skip-duplicates" + toPay(review, review.Matches) + ", or --repeat-duplicates" + toPay(review, 0) + ", including the duplicates"
+	}
+	hint := "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
+		f.toSkipRows(review)
+	if !f.recent(review.Unfinished) {
+		hint += ", or add --restart" + toPay(review, 0) + " if the file is a new set of payments"
+	}
+	return hint
 }
 
 // toSkip says how to change the command so that an edited file pays only the rows that are not paid yet.
@@ -73,7 +140,7 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 		hint += "; if unpaid rows with a conflict remain, give the file a new message ID"
 	}
 	if !f.skip {
-		hint += "; then " + f.toSkip(review)
+		hint += "; then " + f.toSkipAfterEdit(review, 0)
 	}
 	if review.Matches > len(review.Conflicts) {
 		return hint
@@ -82,7 +149,7 @@ func (f *payFlags) conflictHint(review *payrun.Review) string {
 	if !review.Unfinished.IsZero() {
 		flags += " --restart"
 	}
-	return hint + "; or, if no row of the file has been paid, use " + flags + " without --skip-duplicates"
+	return hint + "; or, if no row of the file has been paid, use " + flags + " without --skip-duplicates" + toPay(review, 0)
 }
 
 // staleFailure asks whether a file is new, or the rest of a run from before the period. The suggested period is as short
@@ -96,36 +163,51 @@ func (p *payCommand) staleFailure(review *payrun.Review) error {
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
 		err: fmt.Errorf("an interrupted run has a payment from before the duplicate period for %d of %s, starting on %s"+sentNothing,
 			review.Stale, countOf(len(p.run.Rows), "row"), describe.UTC(uint64(review.StaleSince.Unix()))),
-		hint: "if every row is a new payment, " + forNew + "; to finish the old payments, use --duplicate-period " + periodSince(review.StaleSince)}
+		hint: "if every row is a new payment, " + forNew + toPay(review, 0) +
+			"; to finish the old payments, use --duplicate-period " + periodSince(review.StaleSince) + toPay(review, f.skips(review))}
 }
 
 // reusedFailure asks whether rows repeat paid invoices. --recurring comes last, because it pays them.
 func (p *payCommand) reusedFailure(review *payrun.Review) error {
-	hint := "delete each listed row that has been paid, and give a new reference to any difference that is still owed"
-	oldest := time.Now()
-	var appended bool
-	for _, r := range review.Reused {
-		if !r.EqualAt.IsZero() && r.EqualAt.Before(oldest) {
-			oldest, appended = r.EqualAt, true
-		}
-	}
-	if appended {
-		hint += "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest) +
-			", or a period that is as long as you will use the file"
-	}
 	message := fmt.Sprintf("an earlier payment may have settled %d of %s", len(review.Reused), countOf(len(p.run.Rows), "row"))
-	if review.Matches > 0 && !p.flags.skip {
+	hint := "delete each listed row that has been paid, and give a new reference to any difference that is still owed"
+	recurring := "add --recurring" + toPay(review, review.Matches)
+	switch last := lastPaid(review); {
+	case review.Matches > 0 && !p.flags.skip:
 		message += fmt.Sprintf(", and a matching payment exists for %d more", review.Matches)
-		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review))
-	} else if hasGarbledRows(review) {
+		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review) + appendedHint(review))
+	case hasGarbledRows(review):
 		hint += "; give a new reference to each listed row that is a new payment"
 		if review.Matches == 0 && !p.run.Resumed {
-			hint += ", or, only if every row is new, use --repeat-duplicates without --skip-duplicates for this run"
+			hint += ", or, only if every row is new, use --repeat-duplicates without --skip-duplicates for this run" + toPay(review, 0)
 		}
-	} else if !p.flags.recurring {
-		hint += "; if the rows are new payments, such as this month's rent, add --recurring"
+		hint += appendedHint(review)
+	case !last.IsZero() && !p.flags.skip: // with that flag, the file probably keeps its paid rows
+		hint = "this file's references were last paid on " + describe.UTC(uint64(last.Unix())) + ", so pay only a difference that is still owed, " +
+			"under a new reference; only if the rows are a new period's payments, such as wages or rent, " + recurring
+	default:
+		hint += appendedHint(review) + "; only if the listed rows are a new period's payments, such as wages or rent, " + recurring
 	}
 	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: p.draftFirst(review, hint)}
+}
+
+// lastPaid returns the time of the latest payment of a reused reference. It is zero unless each open row is known to reuse one.
+func lastPaid(review *payrun.Review) time.Time {
+	if len(review.Reused) < review.Open || slices.ContainsFunc(review.Reused, func(r payrun.Reuse) bool { return r.PaidAt.IsZero() }) {
+		return time.Time{}
+	}
+	return slices.MaxFunc(review.Reused, func(a, b payrun.Reuse) int { return a.PaidAt.Compare(b.PaidAt) }).PaidAt
+}
+
+// appendedHint continues a hint if a longer period would skip some of the rows that reuse a reference.
+func appendedHint(review *payrun.Review) string {
+	old := slices.DeleteFunc(slices.Clone(review.Reused), func(r payrun.Reuse) bool { return !r.Old })
+	if len(old) == 0 {
+		return ""
+	}
+	oldest := slices.MinFunc(old, func(a, b payrun.Reuse) int { return a.PaidAt.Compare(b.PaidAt) })
+	return "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest.PaidAt) +
+		toPay(review, review.Matches+len(old)) + ", or a period that is as long as you will use the file"
 }
 
 // hasGarbledRows reports whether the run would stop at a reused reference even with --recurring.
@@ -135,17 +217,17 @@ func hasGarbledRows(review *payrun.Review) bool {
 
 // reusedAndEqualHint continues the hint for a file that also has duplicates, at which --recurring alone would stop again.
 func (f *payFlags) reusedAndEqualHint(review *payrun.Review) string {
-	hint := ", then " + f.toSkip(review)
+	hint := ", then " + f.toSkipAfterEdit(review, 0)
 	if !f.recurring && !hasGarbledRows(review) {
-		hint += "; if only the listed rows are new payments, " + f.toSkip(review) + " and --recurring"
+		hint += "; if only the listed rows are new payments, " + f.toSkip(review) + " and --recurring" + toPay(review, f.skips(review))
 	}
 	const allDue = "; only if every row is due again, such as a new week's wages, "
 	switch {
 	case review.Unfinished.IsZero():
-		hint += allDue + "add --repeat-duplicates for this run; " +
-			"for a regular job, use --recurring with a --duplicate-period that is shorter than its interval, which still stops a rerun"
+		hint += allDue + "add --repeat-duplicates for this run" + toPay(review, 0) +
+			"; for a regular job, use --recurring with a --duplicate-period that is shorter than its interval, which still stops a rerun"
 	case !f.recent(review.Unfinished): // the matches of a recent run are probably this file's own payments
-		hint += allDue + "use --repeat-duplicates --restart without --resume for this run"
+		hint += allDue + "use --repeat-duplicates --restart without --resume for this run" + toPay(review, 0)
 	}
 	return hint
 }
@@ -198,64 +280,6 @@ func withheldHint(withheld []*ledger.Tx) string {
 		return signed + " at any time; " + cancel
 	}
 	return signed + " until " + describe.UTC(uint64(last)) + "; wait until then, or " + cancel
-}
-
-// obstacle returns the finding of a review that prevents the run from paying, or nil.
-func (p *payCommand) obstacle(review *payrun.Review) error {
-	f, unfinished := p.flags, !review.Unfinished.IsZero()
-	switch {
-	case len(review.BadRows) > 0:
-		causes := append([]string{"the ledger would reject " + countOf(len(review.BadRows), "row")}, review.Problems...)
-		hint := "correct or delete each invalid row"
-		if p.run.Resumed {
-			hint += ", leave the other rows unchanged, and " + f.toSkip(review) + " to pay the rest of the interrupted run"
-		}
-		return exitError(exitConfig, errors.New(strings.Join(causes, ", and ")+sentNothing), hint)
-	case !review.Undecided.IsZero():
-		period := secondsFlag(time.Since(review.Undecided).Truncate(24*time.Hour) + 24*time.Hour + time.Duration(f.period))
-		return &failure{code: exitDuplicates, name: "unfinishedRun",
-			err: fmt.Errorf("a run that an earlier release began on %s has paid or signed some of these rows, and may be unfinished"+sentNothing,
-				describe.UTC(uint64(review.Undecided.Unix()))),
-			hint: "add --restart if the file is a new set of payments; to finish that run, use --skip-duplicates --duplicate-period " + period.String()}
-	case review.Stale > 0:
-		return p.staleFailure(review)
-	case review.OnlyDrafts && len(review.Drafts) > 0:
-		return p.draftFailure(review)
-	case len(review.Conflicts) > 0 && (f.skip || !f.repeat):
-		return exitError(exitDuplicates, fmt.Errorf("for %d of %s, the reference and the invoice text disagree about whether the row has been paid"+sentNothing,
-			len(review.Conflicts), countOf(len(p.run.Rows), "row")), p.repeatsFirst(f.conflictHint(review)))
-	case len(review.Reused) > 0:
-		return p.reusedFailure(review)
-	case review.Matches > 0 && !f.skip && !f.repeat:
-		hint := "add --skip-duplicates to pay only the other rows, or --repeat-duplicates to pay them again"
-		if unfinished {
-			hint = "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
-				f.toSkip(review) + " to pay only the others"
-		}
-		if unfinished && !f.recent(review.Unfinished) {
-			hint += ", or add --restart if the file is a new set of payments"
-		}
-		if len(review.Withheld) > 0 {
-			hint = withheldHint(review.Withheld) + "; then " + f.toSkip(review) + " to pay only the other rows"
-		}
-		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, countOf(len(p.run.Rows), "row")),
-			p.draftFirst(review, p.repeatsFirst(hint)))
-	case f.repeat && !f.skip && unfinished: // the user probably edited that run's file
-		return &failure{code: exitDuplicates, name: "unfinishedRun",
-			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,
-				describe.UTC(uint64(review.Unfinished.Unix()))),
-			hint: "to pay only the other rows, " + f.toSkip(review) + "; to pay all rows again, add --restart"}
-	case review.Later > 0 && !f.skip:
-		return exitError(exitDuplicates, fmt.Errorf("a matching payment was made for %d of %s after this run began"+sentNothing,
-			review.Later, countOf(len(p.run.Rows), "row")), "add --skip-duplicates to pay only the other rows")
-	case review.Uncovered:
-		return p.shortHistoryFailure(review)
-	case len(review.Problems) > 0 && p.flags.out != "": // as for other drafts, the funds may arrive before it is sent
-		warn(p.c, "the ledger would reject this transaction now: %s", strings.Join(review.Problems, ", and "))
-	case len(review.Problems) > 0:
-		return exitError(exitConfig, errors.New(strings.Join(review.Problems, ", and ")+sentNothing), "")
-	}
-	return nil
 }
 
 // conclude prints the results of a run that has begun to pay, and ends the run if it is complete.

@@ -262,7 +262,8 @@ func (c *clerk) pay(interrupted bool) string {
 		last := lines[len(lines)-1]
 		c.t.Logf("pay %v in a period of %s: %d: %s", c.flags, c.period, code, last)
 		c.warned = c.warned || code == exitOK && strings.Contains(errs.String(), "POSSIBLE DUPLICATES")
-		if code == exitOK || ctx.Err() != nil && strings.Contains(last, "run the same command again") {
+		nothingOwed := strings.Contains(last, "references were last paid on")
+		if code == exitOK || nothingOwed || ctx.Err() != nil && strings.Contains(last, "run the same command again") {
 			return out.String()
 		}
 		if c.follow(errs.String(), last); len(c.invoices) == 0 {

@@ -12,7 +12,7 @@ import (
 // draftFailure reports rows that match only drafts, and so are probably a correction.
 func (p *payCommand) draftFailure(review *payrun.Review) error {
 	stopped := p.run.Count()[payrun.Duplicate]
-	name, separate := "duplicates", "use --repeat-duplicates without --skip-duplicates"
+	name, separate := "duplicates", "use --repeat-duplicates without --skip-duplicates"+toPay(review, 0)
 	if len(review.Reused) > 0 && len(review.Conflicts) == 0 {
 		name = "reusedReference"
 	}
@@ -20,7 +20,7 @@ func (p *payCommand) draftFailure(review *payrun.Review) error {
 		separate = "give the matching rows new references"
 	}
 	if len(review.Reused) == stopped && !p.flags.recurring && !hasGarbledRows(review) {
-		separate = "add --recurring"
+		separate = "add --recurring" + toPay(review, review.Matches)
 	}
 	if p.flags.out != "" {
 		separate += ", and build to another file"

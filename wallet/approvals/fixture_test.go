@@ -166,7 +166,7 @@ func (f *fixture) startProxy() string {
 			return
 		}
 		if f.noHistory.Load() { // cause an error by calling a method that rejects these parameters
-			body = bytes.ReplaceAll(body, []byte("ledger_listDebits"), []byte("ledger_status"))
+			body = bytes.ReplaceAll(body, []byte("ledger_listDebits"), []byte("ledger_noSuchMethod"))
 			r.ContentLength = int64(len(body))
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))

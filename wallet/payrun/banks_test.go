@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,6 +32,7 @@ func (o *office) newBank(reserve uint64) *bank {
 	admin := client.NewLocalSigner(layout.DeriveKeys(layout.FirstAdmin, 1)[0])
 	b := &bank{issuer: client.NewLocalSigner(must(crypto.GenerateKey())), customer: client.NewLocalSigner(must(crypto.GenerateKey()))}
 	issuer := b.issuer.Address()
+	b.asset = payfile.Asset{Decimals: usd.Decimals, Reserve: usd.Address, ReserveSymbol: usd.Symbol}
 	b.asset.Symbol = fmt.Sprintf("D%X", issuer[:3])
 	apply(&ledger.AdmitAccount{Account: issuer}, admin)
 	apply(&ledger.AdmitAccount{Account: b.customer.Address()}, admin)
@@ -78,9 +80,7 @@ func TestConvertedPaymentsAreDuplicatesInTheAssetOfAnyBank(t *testing.T) {
 				t.Errorf("%s: %d rows match, want 2: %+v", source, review.Matches, run.Results)
 			}
 		}
-		inReserveAsset := o.planAcross(a, b, "INV-1")
-		inReserveAsset.Rows[0].Asset = usd
-		o.wantMatches(inReserveAsset, 0)
+		o.wantMatches(inReserveAsset(o.planAcross(a, b, "INV-1"), 0), 1)
 	}
 
 	o.dir, o.prunedAt = journals, 0
@@ -110,6 +110,67 @@ func TestConvertedPaymentsAreDuplicatesInTheAssetOfAnyBank(t *testing.T) {
 	for range 2 { // without and with the cache
 		o.wantReused(o.planAcross(a, b, "INV-3", "INV-4"), ReviewOptions{Period: time.Hour}, 0)
 	}
+}
+
+// inReserveAsset changes the asset of some rows to USD.
+func inReserveAsset(p Plan, rows ...int) Plan {
+	p.Rows = slices.Clone(p.Rows)
+	for _, row := range rows {
+		p.Rows[row].Asset = usd
+	}
+	return p
+}
+
+func TestPaymentInTheReserveAssetIsADuplicateInItsDepositAssets(t *testing.T) {
+	o := newOffice(t)
+	a := o.newBank(100)
+	file, journals := o.planAcross(a, a, "INV-1", "INV-2"), o.dir
+	o.pay(inReserveAsset(file, 0), Stop, map[Status]int{Paid: 2})
+	swapped := inReserveAsset(file, 1)
+	o.dir = t.TempDir() // only the history has the payments
+	run, _ := o.review(swapped, Stop)
+	if run.Close(); !strings.HasSuffix(run.Results[0].Reason, "in the reserve asset") || !strings.HasSuffix(run.Results[1].Reason, "deposit asset") {
+		t.Errorf("the rows are %+v", run.Results)
+	}
+	if found, err := o.compare(swapped); err != nil || len(found) != 2 || !found[0].Duplicate || !found[1].Duplicate {
+		t.Errorf("a draft resembles %+v, %v", found, err)
+	}
+	o.dir = journals
+	o.age()
+	o.wantReused(swapped, ReviewOptions{Period: time.Hour}, 0, 1)
+	o.wantReused(inReserveAsset(file, 0, 1), ReviewOptions{Period: time.Hour}, 0, 1)
+}
+
+func TestRunThatPaysSomeRowsInTheReserveAssetResumesInThoseAssets(t *testing.T) {
+	o := newOffice(t)
+	a := o.newBank(100)
+	file := o.planAcross(a, a, "INV-1", "late 1", "late 2")
+	o.interrupt(inReserveAsset(file, 0, 1), Stop, map[Status]int{Paid: 1, Failed: 2})
+
+	edited := file
+	edited.KeepAssets = true
+	o.wantMatches(edited, 1)
+	restarted := must(Open(o, o.dir, file))
+	restarted.Restart()
+	if restarted.Close(); !slices.Equal(restarted.Rows, file.Rows) {
+		t.Errorf("a new run has the rows %+v", restarted.Rows)
+	}
+
+	o.pay(file, Stop, map[Status]int{Paid: 3})
+	o.wantCredited(a, 1)
+	o.spent(2)
+	o.pay(file, Stop, map[Status]int{Duplicate: 3})
+}
+
+func TestRestOfARunInTheReserveAssetCanBePaidInADepositAsset(t *testing.T) {
+	o := newOffice(t)
+	a := o.newBank(100)
+	file := o.planAcross(a, a, "INV-1", "late")
+	o.interrupt(inReserveAsset(file, 0, 1), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.pay(file, Stop, map[Status]int{Duplicate: 1, Unsent: 1})
+	o.pay(file, Skip, map[Status]int{Skipped: 1, Paid: 1})
+	o.wantCredited(a, 1)
+	o.spent(1)
 }
 
 // withoutDeposits is a node that does not answer ledger_getDeposit.
@@ -215,19 +276,19 @@ func (o *office) compare(p Plan) ([]Resemblance, error) {
 		CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true }})
 }
 
-func TestBillIsRepeatedInAnotherBanksAssetButNotInTheReserveAsset(t *testing.T) {
+func TestBillIsRepeatedInAnyAssetOfItsCurrency(t *testing.T) {
 	o := newOffice(t)
 	a, b := o.newBank(100), o.newBank(100)
-	p := o.planAcross(a, b, "INV-1", "INV-1", "INV-1")
-	p.Rows[1].Asset, p.Rows[2].Asset = usd, b.asset
-	if got := must(p.RepeatedRows(t.Context(), o)); len(got) != 1 || got[0] != (RepeatedRow{Row: 2, Earlier: 0}) {
+	p := o.planAcross(a, b, "INV-1", "INV-1", "INV-1", "INV-1")
+	p.Rows[1].Asset, p.Rows[2].Asset, p.Rows[3].Asset = usd, b.asset, payfile.Asset{Address: o.Network().Settlement}
+	if got := must(p.RepeatedRows(t.Context(), o)); !slices.Equal(got, []RepeatedRow{{Row: 1}, {Row: 2}}) {
 		t.Errorf("the repeated rows are %v", got)
 	}
-	if found, err := o.compare(p); err != nil || len(found) != 1 || found[0].Leg != 2 || !found[0].Duplicate {
+	if found, err := o.compare(p); err != nil || len(found) != 2 || found[1].Leg != 2 || !found[0].Duplicate {
 		t.Errorf("a draft resembles %+v, %v", found, err)
 	}
 	bodyOf := func(row int) *ledger.Body { return &ledger.Body{Op: p.Transfer([]int{row})} }
-	for row, want := range []int{1, 0, 1} {
+	for row, want := range []int{1, 1, 1, 0} {
 		if duplicates, _, err := Overlap(t.Context(), o, bodyOf(0), bodyOf(row)); err != nil || duplicates != want {
 			t.Errorf("row %d overlaps in %d legs, want %d: %v", row, duplicates, want, err)
 		}

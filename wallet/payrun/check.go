@@ -161,11 +161,12 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 		size = min(size, len(legs))
 		code, reason, err := c.simulate(ctx, legs[:size])
 		byPayeesBank := false
-		if err == nil && size == 1 && code == ledger.CodeSourceFrozen {
+		switch {
+		case err != nil || size > 1 || asset.Reserve.IsZero():
+		case code == ledger.CodeSourceFrozen:
 			byPayeesBank, reason, err = c.frozenByPayeesBank(ctx, asset.Address)
-		}
-		if err == nil && size == 1 && code == ledger.CodeRecipientNotApproved {
-			reason, err = c.notApprovedReason(ctx, asset.Address, reason)
+		case code == ledger.CodeRecipientNotApproved: // the payer's bank must not approve another bank's customer
+			reason = "the recipient may need to choose its bank (`tally account choose-deposit`); otherwise, its own bank must approve it"
 		}
 		switch {
 		case err != nil:
@@ -190,22 +191,11 @@ func (c *checker) checkPayees(ctx context.Context, asset payfile.Asset, legs []l
 // frozenByPayeesBank reports whether the code sourceFrozen can concern only one row, and gives that row's reason. In a
 // deposit asset, the ledger returns the code for a freeze by either bank.
 func (c *checker) frozenByPayeesBank(ctx context.Context, asset crypto.Address) (possible bool, reason string, err error) {
-	if reserveAsset, err := reserveAssetOf(ctx, c.node, asset); err != nil || reserveAsset.IsZero() {
-		return false, "", err
-	}
 	holder, err := c.node.Holder(ctx, asset, c.Payer)
 	if client.IsNotPermitted(err) { // see Review.SpenderOnly
 		return true, "the payer's bank or the recipient's bank has frozen the payer", nil
 	}
 	return err == nil && !holder.Frozen, "the recipient's bank has frozen the payer", err
-}
-
-// notApprovedReason replaces the ledger's reason for a deposit asset, whose bank must not approve another bank's customer.
-func (c *checker) notApprovedReason(ctx context.Context, asset crypto.Address, reason string) (string, error) {
-	if reserveAsset, err := reserveAssetOf(ctx, c.node, asset); err != nil || reserveAsset.IsZero() {
-		return reason, err
-	}
-	return "the recipient may need to choose its bank (`tally account choose-deposit`); otherwise, its own bank must approve it", nil
 }
 
 func concernsPayee(code ledger.Code) bool {

@@ -57,7 +57,7 @@ type Resemblance struct {
 	Reason    string
 	Draft     *crypto.Hash // the ID of the draft that has the other payment; nil if there is none
 	// Matches has the drafts and transactions that make the leg more than a suspect, starting with the closest. Of the journals
-	// from before the period, it can have only the latest. A repeated leg omits the matches of the earlier leg.
+	// from before the period, it can have only some. A repeated leg omits the matches of the earlier leg.
 	Matches []Match
 }
 
@@ -108,8 +108,8 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 		for _, payer := range p.payers {
 			run := &Run{Plan: Plan{Payer: payer, Spender: p.Spender, Rows: p.Rows, assets: p.assets}, node: node}
 			review := &Review{Since: time.Now().Add(-o.Period)}
-			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Progress: func(string) {}}, nil, review)
-			s.compared, s.knownBodies = &id, knownBodies
+			s := newSearch(run, p.AllRows(), ReviewOptions{Period: o.Period, Replaces: &body.Nonce, Progress: func(string) {}}, nil, review)
+			s.sender, s.compared, s.knownBodies = body.Sender, &id, knownBodies
 			failure = cmp.Or(failure, s.readRecent(ctx))
 			searches[i] = append(searches[i], s)
 		}
@@ -118,24 +118,14 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	drafted := draftsByPayer(o.Drafts, mayResemble(plans))
 	for i, p := range plans {
 		var candidates []*candidate
-		sources := newSourceIndex(p.Plan)
+		sources := &sourceIndex{plan: p.Plan, rows: p.AllRows()}
 		for _, s := range searches[i] {
-			journaled, err := s.journaledDrafts(ctx, o.Journals, body, time.Time{})
-			failure = cmp.Or(failure, err, s.addDrafts(ctx, slices.Concat(drafted[s.Payer], journaled), sources, p.Payer))
+			journaled, err := s.recentDrafts(ctx, o.Journals)
+			failure = cmp.Or(failure, err, s.addDrafts(ctx, slices.Concat(drafted[s.Payer], journaled), sources))
 			candidates = append(candidates, s.candidates...)
 		}
-		from := sources.firstPaid(p.Plan)
-		if !from.IsZero() {
-			for _, s := range searches[i] {
-				journaled, err := s.journaledDrafts(ctx, o.Journals, body, from)
-				failure = cmp.Or(failure, err)
-				identify(journaled, nil)
-				for _, part := range journaled {
-					s.addSource(part, sources, p.Payer)
-				}
-			}
-		}
-		found = append(found, p.resemblances(candidates, sources, from)...)
+		failure = cmp.Or(failure, searchOld(ctx, searches[i], sources, sources.rows))
+		found = append(found, p.resemblances(candidates, sources)...)
 	}
 	slices.SortFunc(found, func(a, b Resemblance) int { return a.Leg - b.Leg })
 	for _, s := range slices.Concat(searches...) { // a limit must not hide a failure, which a retry can overcome
@@ -146,14 +136,14 @@ func Compare(ctx context.Context, node Node, body *ledger.Body, o CompareOptions
 	return found, failure
 }
 
-// addDrafts adds the payments of drafts to the node's candidates, and both to sources, as if payer had made them.
-func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourceIndex, payer crypto.Address) (failure error) {
+// addDrafts adds the payments of drafts to the node's candidates, and both to sources.
+func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources *sourceIndex) (failure error) {
 	onNode := slices.Clone(s.candidates)
 	byTransaction := identify(parts, onNode)
 	drafted := map[txLeg][]*candidate{}
 	for i, part := range parts {
 		failure = cmp.Or(failure, s.add(ctx, part.origin, map[txLeg]int{}, part.payments))
-		added := s.addSource(part, sources, payer)
+		added := s.addSource(part, sources)
 		if hash := part.origin.hash; hash != nil && byTransaction[*hash] == &parts[i] {
 			for _, c := range added {
 				key := txLeg{*hash, normal(c.Leg)}
@@ -161,7 +151,9 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourc
 			}
 		}
 	}
-	s.candidates = slices.DeleteFunc(s.candidates, func(c *candidate) bool { return s.attribute(c, payer).undated })
+	for _, c := range s.candidates {
+		s.attribute(c, sources.plan.Payer)
+	}
 	for _, c := range onNode {
 		id, key := cmp.Or(c.body, *c.hash), txLeg{*c.hash, normal(c.Leg)}
 		from := source{id: id, slot: slot{id: id}}
@@ -180,11 +172,11 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources sourc
 }
 
 // addSource adds the payments of a draft that can match a row to sources, and returns them.
-func (s *search) addSource(part draftPart, sources sourceIndex, payer crypto.Address) (added []*candidate) {
+func (s *search) addSource(part draftPart, sources *sourceIndex) (added []*candidate) {
 	part.old = part.origin.before(s.review.Since)
 	for _, p := range part.payments {
 		if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
-			c := s.attribute(&candidate{p, part.origin}, payer)
+			c := s.attribute(&candidate{p, part.origin}, sources.plan.Payer)
 			sources.add(part.source, c, false)
 			added = append(added, c)
 		}
@@ -241,7 +233,7 @@ func Overlap(ctx context.Context, node Node, body, other *ledger.Body) (duplicat
 	}
 	var candidates []*candidate
 	for _, leg := range legsOf(other) {
-		candidates = append(candidates, &candidate{payment: assets.payment(leg)})
+		candidates = append(candidates, &candidate{payment: payment{Leg: assets.canonical(leg)}})
 	}
 	for _, p := range plans {
 		for _, m := range pair(p.Plan, p.AllRows(), candidates, Stop) {
@@ -308,15 +300,16 @@ func plansOf(body *ledger.Body, legs []ledger.Leg, group []crypto.Address) (plan
 	return plans
 }
 
-func (p *payerPlan) resemblances(candidates []*candidate, sources sourceIndex, firstPaid time.Time) (found []Resemblance) {
+func (p *payerPlan) resemblances(candidates []*candidate, sources *sourceIndex) (found []Resemblance) {
 	legs := describe.Outflows(p.op)
 	payerOf := func(row int) crypto.Address { return legs[p.legs[row]].From }
-	paired, matches := pair(p.Plan, p.AllRows(), candidates, Stop), sources.matchesOf(p.Plan, firstPaid, payerOf)
+	paired, matches := pair(p.Plan, p.AllRows(), candidates, Stop), make([][]Match, len(p.Rows))
 	earlierRows := map[int]int{}
 	for _, repeated := range p.repeatedRows() {
 		earlierRows[repeated.Row] = repeated.Earlier
 	}
 	for row := range p.Rows {
+		matches[row] = sources.matches(p.payment(row), payerOf(row))
 		r := Resemblance{Leg: p.legs[row], Matches: matches[row]}
 		m, isPaired := paired[row]
 		switch earlier, repeats := earlierRows[row]; {
@@ -371,11 +364,12 @@ func (s *search) limit() error {
 	return nil
 }
 
-// draftPart is one payer's part of a draft.
+// draftPart is one payer's part of a draft, or of a journaled transaction.
 type draftPart struct {
 	source
-	origin   origin
-	payments []payment
+	origin     origin
+	payments   []payment
+	unresolved *ledger.Tx // nil unless only the node can tell the outcome
 }
 
 func slotOf(body *ledger.Body) slot { return slot{sender: body.Sender, nonce: body.Nonce} }

@@ -144,7 +144,7 @@ func TestCompareReadsTheJournalsOfDrafts(t *testing.T) {
 	if found, err := Compare(t.Context(), o, &body, options); err != nil || len(found) != 1 || *found[0].Matches[0].LostNonce != 7 {
 		t.Errorf("got %+v, %v", found, err)
 	}
-	corrupt := filepath.Join(journalDir(dir, o.Network(), p.Payer), draftPrefix+crypto.Hash{}.String()+journalSuffix)
+	corrupt := filepath.Join(journalDir(dir, o.Network(), p.Payer), draftPrefix+crypto.Hash{1}.String()+journalSuffix)
 	if err := os.WriteFile(corrupt, []byte("{\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

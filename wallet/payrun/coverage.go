@@ -61,13 +61,10 @@ func (s *search) notePruning(ctx context.Context, notKept error) error {
 	if earliest != 0 && earliest < s.review.Since.Unix() {
 		return nil
 	}
-	// Each asset has its own search, and the shortest one counts.
-	if earliest == 0 {
-		s.review.RetainedSince = time.Time{}
-	} else if known := s.review.RetainedSince; !s.review.Pruned || !known.IsZero() && known.Unix() < earliest {
+	if earliest != 0 {
 		s.review.RetainedSince = time.Unix(earliest, 0)
 	}
-	s.review.Pruned, s.coveredFrom = true, max(s.coveredFrom, cmp.Or(from, status.Height+1))
+	s.review.Pruned, s.coveredFrom = true, cmp.Or(from, status.Height+1)
 	return nil
 }
 
@@ -76,7 +73,7 @@ func (s *search) notePruning(ctx context.Context, notKept error) error {
 // shorter period vouches only for that period.
 func (s *search) checkCoverage() error {
 	review, since := s.review, s.review.Since.Unix()
-	s.covered, s.uncovered = since, false
+	s.covered = since
 	if !review.Pruned && review.Predecessor == "" {
 		if s.status.EarliestHeight == 1 && s.status.Predecessor == nil {
 			s.covered = 0
@@ -92,8 +89,7 @@ func (s *search) checkCoverage() error {
 		review.CoveredSince = time.Unix(from, 0)
 	}
 	s.covered = min(onNodes, inJournals, s.opened.Unix())
-	s.uncovered = len(s.Remaining()) > 0 && !s.options.OnDuplicate.repeats() && !s.options.AcceptShortHistory
-	review.Uncovered = s.uncovered
+	review.Uncovered = len(s.Remaining()) > 0 && !s.options.OnDuplicate.repeats() && !s.options.AcceptShortHistory
 	return nil
 }
 

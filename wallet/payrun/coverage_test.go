@@ -24,22 +24,21 @@ func compareOn(t *testing.T, node Node) error {
 	return err
 }
 
-// unevenNodes simulates nodes that are pruned to different heights. The history query for each asset reaches a different
-// node.
-type unevenNodes struct {
+// prunedBelow is a node whose history query reaches another node, which has the blocks from a height.
+type prunedBelow struct {
 	*office
-	from [2]ledger.Height
+	from ledger.Height
 }
 
-func (n unevenNodes) DebitsLike(_ context.Context, _, asset crypto.Address, _ *client.DebitFilter, _ ledger.UnixTime, _ wire.Page) (*wire.HistoryPage, error) {
-	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from[asset[0]]}).Error()}
+func (n prunedBelow) DebitsLike(context.Context, crypto.Address, crypto.Address, *client.DebitFilter, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
+	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from}).Error()}
 }
 
 func TestDuplicateCheckIsIncompleteIfAnyNodeLacksHistory(t *testing.T) {
 	o := &office{Client: devnetNode, prunedAt: 1} // the node reports that its oldest block, 2, predates the searched period
-	for from, complete := range map[[2]ledger.Height]bool{{2, 2}: true, {2, 90}: false, {90, 2}: false} {
-		if err := compareOn(t, unevenNodes{o, from}); (err == nil) != complete {
-			t.Errorf("with the blocks from %v: %v", from, err)
+	for from, complete := range map[ledger.Height]bool{2: true, 90: false} {
+		if err := compareOn(t, prunedBelow{o, from}); (err == nil) != complete {
+			t.Errorf("with the blocks from %d: %v", from, err)
 		}
 	}
 }

@@ -113,6 +113,14 @@ func TestDuplicatesAreFoundInEveryAssetOrTheReviewFails(t *testing.T) {
 	}
 }
 
+func TestDuplicatesAreFoundOnANodeThatRequiresAnAssetForDebits(t *testing.T) {
+	o := newOffice(t)
+	transfer(o.signer, supplier, 1, "INV-1")
+	if found, err := compareAll(t, dialPartial(t, partialNode{needsAsset: true}), o.plan("INV-1")); len(found) != 1 || err != nil {
+		t.Errorf("got %+v, %v", found, err)
+	}
+}
+
 // spellings has references that are equal to some of the others, in each way that the check allows.
 var spellings = []string{"", "-", "INV-1", "inv 01", "INV-①", "ＩＮＶ１", "INV-2", "INV²", "1-12", "11-2", "112", "112.00", "Rent", "RÉNT", "Rent ㎡", "rent m2", "Łódź-1", "£ódŸ-1"}
 
@@ -120,7 +128,7 @@ func TestSieveKeepsEveryPaymentThatResemblesARow(t *testing.T) {
 	check := func(row, paid string) {
 		p := Plan{Rows: []payfile.Row{{To: supplier, Amount: ledger.NewAmount(1), Reference: row}}}
 		s, leg := newSearch(&Run{Plan: p}, p.AllRows(), ReviewOptions{}, nil, nil), ledger.Leg{To: supplier, Amount: ledger.NewAmount(2), Reference: paid}
-		if s.resembles(leg) && !s.sieve().Passes(leg) {
+		if s.resembles(leg) && !s.filter().Sieve.Passes(leg) {
 			t.Errorf("the row %q would miss the payment %q", row, paid)
 		}
 	}

@@ -57,7 +57,7 @@ func (o *oldOutcomes) OutcomeOn(_ context.Context, _ *ledger.Network, body ledge
 	return new(o.outcomes[body.Nonce]), nil
 }
 
-func TestRecurringRowIsSearchedOnlyUntilItsLatestOldPayment(t *testing.T) {
+func TestOnlyTheFirstAndTheLatestOldDraftsOfARecurringRowAreRead(t *testing.T) {
 	o, dir := &oldOutcomes{office: newOffice(t), outcomes: map[ledger.Nonce]wire.Outcome{}}, t.TempDir()
 	ages := map[crypto.Hash]int{}
 	for age := 1; age <= 9; age++ { // in weeks
@@ -91,10 +91,10 @@ func TestRecurringRowIsSearchedOnlyUntilItsLatestOldPayment(t *testing.T) {
 			}
 		}
 	}
-	expect("[[2] [5]]", 3, "rent", "INV-5")
+	expect("[[2 5] [5]]", 3, "rent", "INV-5")
 	expect("[[] []]", 0, "", "INV-10")
-	expect("[[2] [5]]", 3, "", "INV-5")
-	expect("[[6 2] [2]]", 5, "POWER", "")
+	expect("[[2 5] [5]]", 3, "", "INV-5")
+	expect("[[6 2 9] [2 6 9]]", 4, "POWER", "")
 	expect("[[3] [3] []]", 2, "INV-3", "Müller 3", "Müller 4")
 	expect("[[9] []]", 1, "INV-9", "Müller 10")
 	expect("[[]]", 0, "Müller 3")

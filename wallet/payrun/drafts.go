@@ -22,7 +22,7 @@ func (s *search) draftNonces(rows []int) (nonces []ledger.Nonce) {
 	drafts := slices.DeleteFunc(slices.Clone(s.candidates), func(c *candidate) bool { return c.nonce == nil })
 	matches := pair(s.Plan, rows, drafts, Stop)
 	matchOtherAmounts(s.Plan, rows, drafts, matches)
-	matchGarbled(s.Plan, rows, drafts, sameAmount, matches)
+	matchGarbled(s.Plan, rows, drafts, matches)
 	for _, m := range matches {
 		if m.evidence != sameAmount || m.reused {
 			nonces = append(nonces, *m.nonce)

@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/tallystick/tallystick/client"
@@ -26,13 +24,6 @@ type txLeg struct {
 	leg  ledger.Leg
 }
 
-// journalFile is the journal of another run or draft, of any age.
-type journalFile struct {
-	os.FileInfo
-	path    string
-	network *ledger.Network
-}
-
 // search finds the earlier payments that resemble some rows. It has three sources: the
 // payer's other journals, the node's pending transactions, and the payer's history. It retains no other payments.
 type search struct {
@@ -41,17 +32,17 @@ type search struct {
 	status  *wire.Status
 	review  *Review
 
-	rows int // the number of rows
+	sender crypto.Address // of the rows' transactions
+	rows   int            // the number of rows
 	// These are sets of the rows' legs. Each is built on first use.
 	withoutReference, identical func() map[ledger.Leg]bool
 	// references has the rows, and is also built on first use.
 	references func() referenceIndex
 	// These select at least the payments that resemble a row, on the node and in a journalIndex. They are built in the same way.
-	sieve        func() wire.Sieve
+	filter       func() client.DebitFilter
 	fingerprints func() map[fingerprint]bool
 
-	journals   []journalFile
-	indexes    *journalCache
+	journals   []*journalFile
 	runs       []*otherRun
 	own        map[crypto.Hash]bool
 	counted    map[txLeg]int // the legs that are candidates, or are paired with skipped rows
@@ -74,7 +65,7 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 			return set
 		})
 	}
-	s := &search{Run: r, options: o, status: status, review: review, rows: len(rows),
+	s := &search{Run: r, options: o, status: status, review: review, sender: r.Sender(), rows: len(rows),
 		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
 		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
 		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
@@ -85,7 +76,7 @@ func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review 
 		}
 		return index
 	})
-	s.sieve = sync.OnceValue(func() wire.Sieve { return r.sieveOf(rows) })
+	s.filter = sync.OnceValue(func() client.DebitFilter { return client.DebitFilter{Payees: r.payees(), Sieve: r.sieveOf(rows)} })
 	s.fingerprints = sync.OnceValue(func() map[fingerprint]bool { return r.fingerprintsOf(rows) })
 	for _, result := range r.Results {
 		if result.Hash != nil && result.Status != Skipped {
@@ -104,14 +95,12 @@ func (s *search) run(ctx context.Context) error {
 		}
 		s.counted[txLeg{skipped.hash, s.assets.canonical(skipped.leg)}]++
 	}
-	s.indexes = newJournalCache(s.dir, indexSuffix)
 	if err := s.readJournals(ctx, s.node.Network()); err != nil {
 		return err
 	}
 	if err := s.readEarlierJournals(ctx); err != nil || s.rows == 0 {
 		return err
 	}
-	s.indexes.removeUnused()
 	if err := s.readNode(ctx); err != nil {
 		return err
 	}
@@ -205,25 +194,19 @@ func (s *search) addFromNode(ctx context.Context, o origin, legs []ledger.Leg) e
 // readJournals adds the payments of the payer's other runs on a network, whoever sent them. They cover blocks that the
 // node has pruned, and transactions that were signed but have not reached this node.
 func (s *search) readJournals(ctx context.Context, network *ledger.Network) error {
-	dir := journalDir(filepath.Dir(s.dir), network, s.Payer)
-	files, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	files, err := listJournals(journalDir(filepath.Dir(s.dir), network, s.Payer), network)
+	if err != nil {
 		return err
 	}
 	// A payment belongs to the first journal that records it, so those that are not closed come first.
-	slices.SortStableFunc(files, func(a, b os.DirEntry) int { return closedAt(a.Name()).Compare(closedAt(b.Name())) })
+	slices.SortStableFunc(files, func(a, b *journalFile) int { return closedAt(a.path).Compare(closedAt(b.path)) })
 	for _, file := range files {
-		path := filepath.Join(dir, file.Name())
-		if !strings.HasSuffix(path, journalSuffix) || path == s.journal.path && s.Resumed {
+		if file.path == s.journal.path && s.Resumed {
 			continue
 		}
-		info, err := file.Info()
-		if err != nil {
-			return err
-		}
-		s.journals = append(s.journals, journalFile{info, path, network})
-		closed := closedAt(path)
-		run := &otherRun{path: path, network: network, old: info.ModTime().Before(s.review.Since)}
+		s.journals = append(s.journals, file)
+		closed := closedAt(file.path)
+		run := &otherRun{journalFile: file, old: file.ModTime().Before(s.review.Since)}
 		if run.old && !closed.IsZero() && closed.Before(s.review.Since) {
 			continue
 		}
@@ -236,10 +219,9 @@ func (s *search) readJournals(ctx context.Context, network *ledger.Network) erro
 
 // readJournal adds the payments of one journal. The payments that the run has skipped count like its own.
 func (s *search) readJournal(ctx context.Context, run *otherRun) error {
-	s.options.Progress("Checking for duplicates in earlier runs.")
 	reported := map[txLeg]int{}
 	var failure error // of the node, so it must not be reported as the journal's
-	read, err := s.readResembling(run, func(c *contents, e *entry, a *attempt) error {
+	read, err := s.readResembling(run.journalFile, func(c *contents, e *entry, a *attempt) error {
 		switch s.classify(run, &c.header); {
 		case e.Status == Unknown: // even if it has failed, its assets are needed to recognise the header's digests
 			failure = s.assets.resolve(ctx, s.node, legsOf(&a.tx.Body)...)
@@ -254,9 +236,9 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 		return cmp.Or(failure, err)
 	}
 	s.classify(run, &read.header)
-	if draft := read.Draft; draft != nil && !s.replaces(run.network, draft) {
-		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *draft}})
-	} else if draft != nil && !s.review.Replacing {
+	if draft := read.Draft; draft == nil || !s.replaces(run.network, draft) {
+		read.unresolved = read.withDraft()
+	} else if !s.review.Replacing {
 		o, err := s.node.OutcomeOn(ctx, run.network, *draft) // only the advice depends on it, so an error does not stop the run
 		s.review.Replacing = err != nil || o.Reason == wire.ReasonOpen
 	}
@@ -275,9 +257,18 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	return nil // the API key cannot read another sender's transaction
 }
 
+// readResembling is like readJournal, but may omit the entries of a closed journal that resemble no row.
+func (s *search) readResembling(file *journalFile, visit entryVisitor) (*contents, error) {
+	if closedAt(file.path).IsZero() { // its header's digests need the assets of all its entries
+		s.options.Progress("Checking for duplicates in unfinished runs and drafts.")
+		return readJournal(file.path, file.network, visit)
+	}
+	return s.readIndexed(file, func(*journalIndex) bool { return true }, visit)
+}
+
 // replaces reports whether the run builds a draft again. Each sender has separate nonces.
 func (s *search) replaces(network *ledger.Network, draft *ledger.Body) bool {
-	return s.options.Replaces != nil && *s.options.Replaces == draft.Nonce && draft.Sender == s.Sender() && !s.isEarlier(network)
+	return s.options.Replaces != nil && *s.options.Replaces == draft.Nonce && draft.Sender == s.sender && !s.isEarlier(network)
 }
 
 // addUnresolved adds a journaled transaction, or a draft if tx has no bytes, unless its outcome proves that it failed.
@@ -366,30 +357,22 @@ func (s *search) readPending(ctx context.Context, account crypto.Address) error 
 	}
 }
 
-// readDebits adds the payer's transfers of the rows' assets to their payees. For a deposit asset, the node includes those
-// in other banks' assets.
+// readDebits adds the payer's transfers that resemble the rows, in any asset.
 func (s *search) readDebits(ctx context.Context) error {
-	since := ledger.UnixTime(max(s.review.Since.Unix(), 0))
-	filter := &client.DebitFilter{Sieve: s.sieve()}
-	for _, total := range s.Totals(s.AllRows()) {
-		asset := total.Asset.Address
-		filter.Payees = s.payeesOf(asset)
-		read := func(page wire.Page) (*wire.HistoryPage, error) {
-			return s.node.DebitsLike(ctx, s.Payer, asset, filter, since, page)
-		}
-		if err := s.readPages(ctx, read); err != nil {
-			return err
-		}
+	since, filter := ledger.UnixTime(max(s.review.Since.Unix(), 0)), s.filter()
+	err := s.readPages(ctx, func(page wire.Page) (*wire.HistoryPage, error) {
+		return s.node.DebitsLike(ctx, s.Payer, crypto.Address{}, &filter, since, page)
+	})
+	if e, is := errors.AsType[*client.Error](err); is && e.Name == "invalidParams" { // a node of 0.9.0 requires an asset
+		return s.readHistory(ctx, s.Payer)
 	}
-	return nil
+	return err
 }
 
-// payeesOf returns the distinct payees of the rows with an asset.
-func (p Plan) payeesOf(asset crypto.Address) (payees []crypto.Address) {
+// payees returns the distinct payees of the rows.
+func (p Plan) payees() (payees []crypto.Address) {
 	for i := range p.Rows {
-		if row := &p.Rows[i]; row.Asset.Address == asset {
-			payees = append(payees, row.To)
-		}
+		payees = append(payees, p.Rows[i].To)
 	}
 	slices.SortFunc(payees, crypto.Address.Compare)
 	return slices.Compact(payees)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/atomicfile"
-	"github.com/tallystick/tallystick/ledger"
 )
 
 // The payments of an unfinished run count as duplicates at any age. The run ends when it completes, when a later run
@@ -23,8 +22,7 @@ const closedLayout = "20060102T150405.000000000Z"
 
 // otherRun is the journal of another run or draft of the payer.
 type otherRun struct {
-	path    string
-	network *ledger.Network
+	*journalFile
 	*header // nil until it has been read
 	state   runState
 	old     bool // the journal was last written before the period
@@ -195,6 +193,7 @@ func (r *Run) completes(other *otherRun) (bool, error) {
 // duplicate check. Nothing changes on disk until Pay.
 func (r *Run) Restart() {
 	r.abandoned[r.journal.path] = r.Started
+	r.Rows = r.requested
 	r.reset()
 }
 

@@ -14,7 +14,7 @@ import (
 // becomes MÃ¼ller. Either the row or the earlier payment can be the garbled one.
 
 // matchGarbled marks the rows that repeat a payment in that way. That is no proof, so the row stops the run and is never skipped.
-func matchGarbled(plan Plan, rows []int, candidates []*candidate, as evidence, matches map[int]match) {
+func matchGarbled(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
 	index := map[ledger.Leg]*candidate{}
 	for _, c := range candidates {
 		own, _ := garbledKeys(c.Leg)
@@ -27,7 +27,7 @@ func matchGarbled(plan Plan, rows []int, candidates []*candidate, as evidence, m
 		_, equal := garbledKeys(row)
 		for _, key := range equal {
 			if c := index[key]; c != nil && c.Reference != row.Reference {
-				matches[i] = match{candidate: c, evidence: as, reused: true}
+				matches[i] = match{candidate: c, evidence: sameAmount, reused: true}
 			}
 		}
 	}

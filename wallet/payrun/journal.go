@@ -183,6 +183,14 @@ type contents struct {
 	size       int64 // of the lines that have been read, which is the offset of an entry during its visit
 }
 
+// withDraft returns the unresolved attempts. If the journal has a draft, it is an attempt without rows or bytes.
+func (c *contents) withDraft() []*attempt {
+	if c.Draft == nil {
+		return c.unresolved
+	}
+	return []*attempt{{tx: &ledger.Tx{Body: *c.Draft}}}
+}
+
 // entryVisitor receives an entry, with the attempt that it signs or ends. The attempt is nil for skipped rows.
 type entryVisitor func(*contents, *entry, *attempt) error
 
@@ -217,6 +225,7 @@ func readJournalEntries(path string, network *ledger.Network, offsets map[int64]
 		case err == io.EOF:
 			err = errors.New("the header is missing")
 		case err == nil && number == 1:
+			delete(offsets, 0)
 			err = c.readHeader(line)
 		case err == nil && (offsets == nil || offsets[c.size]):
 			delete(offsets, c.size)

@@ -22,7 +22,7 @@ func (o *office) wantOlderCost(want olderCost, references ...string) {
 	defer run.Close()
 	var got olderCost
 	review := must(run.Review(o.t.Context(), ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Progress: func(message string) {
-		if strings.Contains(message, "before the duplicate period") {
+		if strings.Contains(message, "earlier run") {
 			got.parsed++
 		}
 	}}))
@@ -72,7 +72,7 @@ func TestJournalCacheIsDisposable(t *testing.T) {
 	o.wantOlderCost(olderCost{parsed: 3}, "new")
 	files := must(filepath.Glob(filepath.Join(cache, "*")))
 	data := must(os.ReadFile(files[0]))
-	for i, damaged := range [][]byte{data[fingerprintSize:], data, nil} {
+	for i, damaged := range [][]byte{data[cacheRecordSize:], data, nil} {
 		must(0, os.WriteFile(files[i], damaged, 0o600))
 	}
 	o.wantOlderCost(olderCost{parsed: 3, found: 1}, "new", "INV-1")
@@ -93,7 +93,7 @@ func TestJournalCacheIsDisposable(t *testing.T) {
 
 func TestFingerprintsDoNotChangeWithinACacheVersion(t *testing.T) {
 	leg := ledger.Leg{To: supplier, Asset: crypto.Address{1}, Amount: ledger.NewAmount(5), Reference: "Ré-007/1"}
-	if got := fmt.Sprintf("%x", appendFingerprints(nil, leg)); got != "[656ae842f152b848 5bf7013e8e3243ec]" {
+	if got := fmt.Sprintf("%x %x", allFingerprints(leg, false), skippedFingerprint(leg)); got != "[48b852f142e86a65 ec43328e3e01f75b 7a44763ad31770a5 e9d36753e41624e4] 62fff9748911bc44" {
 		t.Errorf("got %s: change cacheVersion, and then this test", got)
 	}
 }

@@ -7,228 +7,212 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// olderSearch collects the journals' payments from before the period that have the payee, asset and reference of some rows.
-// For a row without a reference, it collects only equal payments that a run has skipped, because those show that a file keeps
-// its paid rows, and those that were made since the file was first paid.
-//
-// The search for a row ends at its latest equal payment, or a rent would have every journal parsed. After a payment with another
-// amount, it continues only for an equal one, which shows when the row's file was paid.
-type olderSearch struct {
+// A reference is paid once to each payee. If one of a file's references was paid before the period, the file is old, and all its
+// rows are checked back to the first such payment. Runs and drafts both apply this rule with searchOld.
+
+// clockMargin covers the difference between this machine's clock and the block time.
+const clockMargin = time.Hour
+
+// needsOldFile reports whether a row can repeat an old payment that only the other rows of its file reveal.
+func needsOldFile(leg ledger.Leg) bool { return !hasReference(leg) || canBeGarbled(leg) }
+
+// searchOld adds the journals' payments from before the period to sources, until it has a match for each of the open rows that
+// can have one. There is a search for each of the payer's accounts.
+func searchOld(ctx context.Context, searches []*search, sources *sourceIndex, open []int) error {
+	o := &oldSearch{sources: sources}
+	for _, s := range searches {
+		for _, file := range s.journals {
+			o.unread = append(o.unread, searchedFile{s, file})
+		}
+	}
+	if len(o.unread) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(o.unread, func(a, b searchedFile) int { return a.file.ModTime().Compare(b.file.ModTime()) })
+	var from time.Time
+	if slices.ContainsFunc(open, func(row int) bool { return needsOldFile(sources.plan.leg(row)) }) {
+		if err := o.findFirst(ctx, searches[0].options.OnDuplicate == Skip); err != nil || sources.firstPaid.IsZero() {
+			return err
+		}
+		from = sources.firstPaid
+	}
+	slices.Reverse(o.unread)
+	return o.findLatest(ctx, open, from)
+}
+
+// oldSearch is the state of searchOld. The order of the journals decides only how many of them it parses.
+type oldSearch struct {
+	sources *sourceIndex
+	unread  []searchedFile
+	wanted  map[fingerprint]int          // how often each fingerprint occurs in waiting
+	waiting map[ledger.Leg][]fingerprint // by the key of a payment that ends the search for them
+}
+
+type searchedFile struct {
 	*search
-	cache    *journalCache
-	wanted   map[fingerprint]int          // how often each fingerprint occurs in waiting
-	waiting  map[ledger.Leg][]fingerprint // those of the rows, by the key of a payment that ends the search for them
-	found    referenceIndex
-	byAmount amountIndex
-	equal    map[ledger.Leg]*candidate // the payments without a reference, by searchKey
-	garbled  []*candidate              // the payments whose references can be garbled
-	// firstPaid is zero unless other rows show that the file has been paid. The cache cannot shorten such a search.
-	firstPaid time.Time
+	file *journalFile
 }
 
-// searchKey identifies a leg by its reference, or by its amount if it has none.
-func searchKey(leg ledger.Leg) ledger.Leg {
-	if hasReference(leg) {
-		return payment{Leg: leg}.withoutAmount()
+// findFirst completes sources.firstPaid. No payment ends this pass, so a later one cannot hide an earlier one.
+func (o *oldSearch) findFirst(ctx context.Context, skipping bool) error {
+	o.wanted, o.waiting = map[fingerprint]int{}, map[ledger.Leg][]fingerprint{}
+	for _, row := range o.sources.rows {
+		leg := o.sources.plan.leg(row)
+		if o.want(ledger.Leg{}, referenceFingerprints(leg)...); skipping && !hasReference(leg) {
+			o.want(ledger.Leg{}, skippedFingerprint(leg))
+		}
 	}
-	return payment{Leg: leg}.withReference("")
+	return o.read(ctx, func(x *journalIndex) bool {
+		return o.sources.firstPaid.IsZero() || x.earliest < o.sources.firstPaid.Add(clockMargin).Unix()
+	})
 }
 
-// exactKey is like searchKey, but always includes the amount.
-func exactKey(leg ledger.Leg) ledger.Leg {
-	key := searchKey(leg)
-	key.Amount = leg.Amount
-	return key
-}
-
-// findOlder searches all the journals, newest first, for the given rows.
-func (s *search) findOlder(ctx context.Context, rows []int, firstPaid time.Time) (*olderSearch, error) {
-	o := &olderSearch{
-		search: s, cache: newJournalCache(s.dir, olderSuffix), firstPaid: firstPaid,
-		wanted: map[fingerprint]int{}, waiting: map[ledger.Leg][]fingerprint{},
-		found: referenceIndex{}, byAmount: amountIndex{}, equal: map[ledger.Leg]*candidate{},
-	}
-	if len(rows) == 0 || len(s.journals) == 0 {
-		return o, nil
-	}
+// findLatest finds each row's latest payment since a time. After a payment with another amount, it continues only for an equal
+// one, or a wage would have every journal parsed.
+func (o *oldSearch) findLatest(ctx context.Context, rows []int, from time.Time) error {
+	o.wanted, o.waiting = map[fingerprint]int{}, map[ledger.Leg][]fingerprint{}
 	for _, row := range rows {
-		leg := s.payment(row).Leg
-		o.want(searchKey(leg), appendFingerprints(nil, leg))
-		o.want(exactKey(leg), appendExactFingerprints(nil, leg))
-		if !firstPaid.IsZero() {
-			o.want(exactKey(leg), appendGarbledFingerprint(nil, leg))
-		}
+		leg := o.sources.plan.payment(row).Leg
+		anyAmount, equal := searchKeys(leg)
+		o.want(anyAmount, referenceFingerprints(leg)...)
+		o.want(equal, equalFingerprint(leg))
 	}
-	slices.SortFunc(s.journals, func(a, b journalFile) int { return b.ModTime().Compare(a.ModTime()) })
-	for _, file := range s.journals {
-		if err := o.read(ctx, file); err != nil {
-			return nil, err
-		}
-	}
-	o.cache.removeUnused()
-	return o, nil
+	return o.read(ctx, func(x *journalIndex) bool { return x.latest >= from.Unix() })
 }
 
-// want searches for some fingerprints until a payment has the key.
-func (o *olderSearch) want(key ledger.Leg, list []fingerprint) {
-	o.waiting[key] = append(o.waiting[key], list...)
+// searchKeys identifies a leg by its payee, asset and reference, and by those and its amount.
+func searchKeys(leg ledger.Leg) (anyAmount, equal ledger.Leg) {
+	equal = ledger.Leg{To: leg.To, Asset: leg.Asset, Amount: leg.Amount, Reference: words(leg.Reference)}
+	return ledger.Leg{To: leg.To, Asset: leg.Asset, Reference: equal.Reference}, equal
+}
+
+func (o *oldSearch) want(key ledger.Leg, list ...fingerprint) {
 	for _, f := range list {
+		o.waiting[key] = append(o.waiting[key], f)
 		o.wanted[f]++
 	}
 }
 
-// endSearches ends the searches that wait for a key. A shared fingerprint would not suffice, because 1-12 and 11-2 have one.
-func (o *olderSearch) endSearches(key ledger.Leg) {
+// endSearch ends the search that waits for a key. A shared fingerprint would not suffice, because 1-12 and 11-2 have one.
+func (o *oldSearch) endSearch(key ledger.Leg) {
 	for _, f := range o.waiting[key] {
 		o.wanted[f]--
 	}
 	delete(o.waiting, key)
 }
 
-// read searches a journal, unless the cache shows that it has no wanted payment.
-func (o *olderSearch) read(ctx context.Context, file journalFile) error {
-	key, err := o.cache.key(file.path)
-	if err != nil || len(o.waiting) == 0 {
-		return err
-	}
-	if o.firstPaid.IsZero() {
-		if all, cached := o.cache.load(key); cached && !o.wantsAny(all) {
+// read adds the old payments of each journal that has a wanted fingerprint, and whose times fit.
+func (o *oldSearch) read(ctx context.Context, fits func(*journalIndex) bool) error {
+	var unread []searchedFile
+	for _, s := range o.unread {
+		if len(o.waiting) == 0 {
 			return nil
 		}
-	} else if !closedAt(file.path).IsZero() && file.ModTime().Before(o.firstPaid) { // a draft can be paid long after it was written
-		return nil
+		parts, relevant, err := s.readParts(ctx, s.file, true, func(x *journalIndex) bool {
+			return x.earliest < s.review.Since.Unix() && fits(x) &&
+				slices.ContainsFunc(x.entries, func(e indexEntry) bool { return o.wanted[e.fingerprint] > 0 })
+		})
+		if err != nil {
+			return err
+		} else if !relevant {
+			unread = append(unread, s)
+		}
+		for _, part := range parts {
+			for _, c := range s.addSource(part, o.sources) {
+				if anyAmount, equal := searchKeys(c.Leg); !needsOldFile(c.Leg) || c.countsAsOld(o.sources.firstPaid) {
+					o.endSearch(anyAmount)
+					o.endSearch(equal)
+				}
+			}
+		}
 	}
+	o.unread = unread
+	return nil
+}
+
+// readParts returns the transactions of a relevant journal that can match the rows, and have not failed. If old is set, it returns
+// only those from before the period.
+func (s *search) readParts(ctx context.Context, file *journalFile, old bool, relevant func(*journalIndex) bool) ([]draftPart, bool, error) {
 	if err := ctx.Err(); err != nil {
-		return err
+		return nil, false, err
 	}
-	read, all, err := o.parse(ctx, file)
-	if err != nil {
-		return err
-	}
-	o.cache.store(key, all)
-	if !read.Started.Before(o.review.Since) {
+	var all, kept []draftPart
+	read, err := s.readIndexed(file, relevant, func(c *contents, e *entry, a *attempt) error {
+		o := origin{hash: &e.Hash, time: e.Time, started: c.Started}
+		if e.Status == Paid {
+			all = append(all, draftPart{origin: o, payments: c.payments(e.Rows, legsOf(&a.tx.Body)...)})
+		} else if e.Status == Skipped && e.Leg != nil {
+			o.skipped = s.options.OnDuplicate == Skip
+			all = append(all, draftPart{origin: o, payments: c.payments(e.Rows, *e.Leg)})
+		}
 		return nil
-	}
-	if read.Draft != nil && !o.replaces(file.network, read.Draft) {
-		read.unresolved = append(read.unresolved, &attempt{tx: &ledger.Tx{Body: *read.Draft}})
-	}
-	for _, a := range read.unresolved {
-		if err := o.addAttempt(ctx, file.network, read.Started, a.tx); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// parse adds a journal's paid and skipped rows. It returns the fingerprints of all that any search could find in it.
-func (o *olderSearch) parse(ctx context.Context, file journalFile) (read *contents, all []fingerprint, err error) {
-	o.options.Progress("Checking for payments from before the duplicate period.")
-	var failure error // of the node, so it must not be reported as the journal's
-	read, err = readJournal(file.path, file.network, func(c *contents, e *entry, a *attempt) error {
-		switch {
-		case e.Status == Unknown:
-			all = appendAllFingerprints(all, referenced(&a.tx.Body)...)
-		case e.Status == Paid:
-			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, o.sought(&a.tx.Body, e.Time)...)
-		case e.Status == Skipped && e.Leg != nil:
-			all = appendAllFingerprints(all, *e.Leg)
-			failure = o.addPaid(ctx, c.Started, e.Hash, e.Time, *e.Leg)
-		}
-		return failure
 	})
-	if err == nil && read.Draft != nil {
-		all = appendAllFingerprints(all, referenced(read.Draft)...)
+	if read == nil {
+		return nil, false, err
 	}
-	return read, all, cmp.Or(failure, err)
-}
-
-// referenced returns the legs of a transaction that have a reference.
-func referenced(body *ledger.Body) []ledger.Leg {
-	return slices.DeleteFunc(slices.Clone(legsOf(body)), func(leg ledger.Leg) bool { return !hasReference(leg) })
-}
-
-// sought returns the legs that count if a transaction was paid at the given block time.
-func (o *olderSearch) sought(body *ledger.Body, blockTime uint64) []ledger.Leg {
-	if o.firstPaid.IsZero() || int64(blockTime) < o.firstPaid.Unix() {
-		return referenced(body)
-	}
-	return legsOf(body)
-}
-
-// addAttempt adds a journaled transaction or a draft, unless its outcome proves that it was not paid. One that is still open is
-// a candidate of the duplicate check.
-func (o *olderSearch) addAttempt(ctx context.Context, network *ledger.Network, started time.Time, tx *ledger.Tx) error {
-	legs := slices.DeleteFunc(slices.Clone(o.sought(&tx.Body, never)), func(leg ledger.Leg) bool { return !o.wants(leg) })
-	if len(legs) == 0 {
-		return nil
-	}
-	switch outcome, err := o.outcomeOf(ctx, network, tx); {
-	case err != nil && !pruned(err) && !client.IsNotPermitted(err):
-		return err
-	case err != nil || outcome.Outcome == wire.OutcomeUnknown && outcome.Reason != wire.ReasonOpen:
-		return o.addUndated(ctx, started, &tx.Body, legs)
-	case outcome.Outcome == wire.OutcomePaid:
-		return o.addPaid(ctx, started, outcome.Receipt.Hash, outcome.Receipt.BlockTime, o.sought(&tx.Body, outcome.Receipt.BlockTime)...)
-	}
-	return nil
-}
-
-// addUndated adds the given legs of a transaction whose outcome the node cannot tell.
-func (o *olderSearch) addUndated(ctx context.Context, started time.Time, body *ledger.Body, legs []ledger.Leg) error {
-	if err := o.assets.resolve(ctx, o.node, legsOf(body)...); err != nil {
-		return err
-	}
-	ofThisFile := slices.ContainsFunc(referenced(body), func(leg ledger.Leg) bool { return o.identical()[normal(o.assets.canonical(leg))] })
-	for _, leg := range legs {
-		if hasReference(leg) || ofThisFile {
-			o.collect(&candidate{o.assets.payment(leg), origin{undated: true, started: started}})
+	for _, a := range read.withDraft() {
+		if a.tx.Raw != nil || !s.replaces(file.network, &a.tx.Body) {
+			all = append(all, s.unresolvedPart(file, read, a))
 		}
 	}
-	return nil
+	for _, part := range all {
+		if err := s.narrow(ctx, file.network, &part, old); err != nil {
+			return nil, true, err
+		}
+		if len(part.payments) > 0 && (!old || part.origin.before(s.review.Since)) {
+			kept = append(kept, part)
+		}
+	}
+	return kept, true, nil
 }
 
-// addPaid ignores the payments that the duplicate check has counted, because those account for other rows.
-func (o *olderSearch) addPaid(ctx context.Context, started time.Time, hash crypto.Hash, blockTime uint64, legs ...ledger.Leg) error {
-	if int64(blockTime) >= o.review.Since.Unix() || o.own[hash] {
-		return nil
+// unresolvedPart returns a draft or a signed transaction whose outcome is not in its journal.
+func (s *search) unresolvedPart(file *journalFile, read *contents, a *attempt) draftPart {
+	part := draftPart{
+		source:     source{id: cmp.Or(a.tx.Hash, draftID(file.Name())), slot: slotOf(&a.tx.Body), rank: lastRank},
+		origin:     origin{validUntil: a.tx.ValidUntil, started: read.Started},
+		payments:   read.payments(a.rows, legsOf(&a.tx.Body)...),
+		unresolved: a.tx,
 	}
-	for _, paid := range legs {
-		if !o.wants(paid) {
-			continue
-		}
-		if err := o.assets.resolve(ctx, o.node, paid); err != nil {
+	if s.isEarlier(file.network) {
+		part.slot, part.origin.network = slot{id: part.id}, file.network.ID
+	}
+	return part
+}
+
+// narrow removes the payments that cannot match a row or have failed, and asks the node for the outcome if necessary. It also
+// removes those that the duplicate check has counted, because they account for other rows.
+func (s *search) narrow(ctx context.Context, network *ledger.Network, part *draftPart, old bool) error {
+	for _, p := range part.payments {
+		if err := s.assets.resolve(ctx, s.node, p.Leg); err != nil {
 			return err
 		}
-		leg := o.assets.canonical(paid)
-		if o.counted[txLeg{hash, normal(leg)}] > 0 {
-			continue
+	}
+	part.payments = slices.DeleteFunc(part.payments, func(p payment) bool { return !s.canMatch(s.assets.canonical(p.Leg), old) })
+	if len(part.payments) > 0 && part.unresolved != nil {
+		switch o, err := s.outcomeOf(ctx, network, part.unresolved); {
+		case err != nil && !pruned(err) && !client.IsNotPermitted(err):
+			return err
+		case err == nil && o.Outcome == wire.OutcomeFailed:
+			part.payments = nil
+		case err == nil && o.Outcome == wire.OutcomePaid:
+			part.origin, part.rank = origin{hash: &o.Receipt.Hash, time: o.Receipt.BlockTime, started: part.origin.started}, -1
+		case err == nil && o.Reason == wire.ReasonOpen:
+			if part.unresolved.Sender == s.sender {
+				part.origin.nonce = &part.unresolved.Nonce
+			}
+		case old:
+			part.origin = origin{undated: true, started: part.origin.started}
 		}
-		o.collect(&candidate{o.assets.payment(paid), origin{hash: &hash, time: blockTime, started: started}})
-		o.endSearches(searchKey(leg))
-		o.endSearches(exactKey(leg))
+	}
+	if hash := *cmp.Or(part.origin.hash, &part.id); old {
+		part.payments = slices.DeleteFunc(part.payments, func(p payment) bool {
+			return s.own[hash] || s.counted[txLeg{hash, normal(s.assets.canonical(p.Leg))}] > 0
+		})
 	}
 	return nil
-}
-
-func (o *olderSearch) collect(c *candidate) {
-	if canBeGarbled(c.Leg) && c.countsAsOld(o.firstPaid) {
-		o.garbled = append(o.garbled, c)
-	}
-	if hasReference(c.Leg) {
-		o.found.add(c)
-		o.byAmount.add(c)
-	} else {
-		o.equal[searchKey(c.Leg)] = c
-	}
-}
-
-func (o *olderSearch) wants(leg ledger.Leg) bool { return o.wantsAny(appendAllFingerprints(nil, leg)) }
-
-func (o *olderSearch) wantsAny(list []fingerprint) bool {
-	return slices.ContainsFunc(list, func(f fingerprint) bool { return o.wanted[f] > 0 })
 }

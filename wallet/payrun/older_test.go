@@ -43,7 +43,7 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 	grown := o.plan("inv 01", "", "by hand", "11-2", "INV-2", "-")
 	o.wantReused(grown, skip)
 	o.age()
-	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].EqualAt.Unix() != 1 {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].PaidAt.Unix() != 1 || !review.Reused[0].Old {
 		t.Errorf("%+v", review)
 	}
 	o.wantReused(o.plan("by hand"), skip, 0) // the cache includes skipped rows
@@ -53,7 +53,7 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
 	}
 	grown.Rows[0].Amount = ledger.NewAmount(2)
-	if review := o.wantReused(grown, skip, 0, 1, 2, 5); !review.Reused[0].EqualAt.IsZero() {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].Old {
 		t.Errorf("a longer period cannot skip a corrected amount: %+v", review)
 	}
 	grown.Rows[0].To[1]++
@@ -88,9 +88,9 @@ func TestOldFileListsItsPaidRowsWithoutAReferenceToo(t *testing.T) {
 	for range 2 { // without and with the cache
 		o.wantReused(withAmounts(o.plan("INV-1", "", "-", ""), 1, 2, 3, 4), ReviewOptions{Period: time.Hour}, 0, 1, 2)
 	}
-	// Equal wages do not stop a run, and a corrected invoice does not show that its file is old.
+	// Equal wages do not stop a run, but a corrected invoice shows that its file is old.
 	o.wantReused(withAmounts(o.plan("INV-2", ""), 1, 2), ReviewOptions{Period: time.Hour})
-	o.wantReused(withAmounts(o.plan("INV-1", ""), 5, 2), ReviewOptions{Period: time.Hour}, 0)
+	o.wantReused(withAmounts(o.plan("INV-1", ""), 5, 2), ReviewOptions{Period: time.Hour}, 0, 1)
 
 	// Nor is a row listed for a payment that is much older than the file. A negative period makes every payment old.
 	later := withAmounts(o.plan("INV-3", ""), 1, 7)
@@ -120,8 +120,7 @@ func TestTopUpsOfAnInvoiceDoNotHideTheOtherRowsOfItsFile(t *testing.T) {
 	}
 }
 
-// An equal instalment looks like this month's rent, so only the file's own journal can show that the file is old.
-func TestEqualInstalmentDoesNotHideTheOtherRowsOfAnUnchangedFile(t *testing.T) {
+func TestEqualInstalmentDoesNotHideTheOtherRowsOfAFile(t *testing.T) {
 	o, skip := newOffice(t), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}
 	file, wages := withAmounts(o.plan("INV-1", ""), 50, 2), withAmounts(o.plan(""), 3)
 	o.pay(file, Stop, map[Status]int{Paid: 2})
@@ -131,7 +130,7 @@ func TestEqualInstalmentDoesNotHideTheOtherRowsOfAnUnchangedFile(t *testing.T) {
 	o.pay(withAmounts(o.plan("INV-1"), 50), Repeat, map[Status]int{Paid: 1})
 	o.wantReused(file, skip, 1)
 	o.wantReused(file, ReviewOptions{Period: time.Hour, OnDuplicate: Skip, Recurring: true})
-	o.wantReused(withAmounts(o.plan("INV-1", "", ""), 50, 2, 4), skip) // as if wages were appended to a rent
+	o.wantReused(withAmounts(o.plan("INV-1", "", ""), 50, 2, 4), skip, 1) // the file has been edited
 	o.wantReused(wages, ReviewOptions{Period: time.Hour})
 	o.wantReused(file, ReviewOptions{Period: -time.Hour}, 0, 1) // both instalments are before the period
 }

@@ -21,13 +21,14 @@ import (
 
 // partialNode serves the devnet as a node would that has only some of its blocks.
 type partialNode struct {
-	from, to uint64 // heights; 0 for no limit
-	down     bool
-	silent   bool
-	failures int  // the number of calls for debits that fail
-	noPayees bool // the filter by payee is rejected
-	bound    bool // the API key cannot read the payer's debits
-	small    bool // a request of over 4 KiB closes the connection
+	from, to   uint64 // heights; 0 for no limit
+	down       bool
+	silent     bool
+	failures   int  // the number of calls for debits that fail
+	noPayees   bool // the filter by payee is rejected
+	needsAsset bool // debits are listed only for one asset, as in 0.9.0
+	bound      bool // the API key cannot read the payer's debits
+	small      bool // a request of over 4 KiB closes the connection
 
 	before func(method string) // if set, runs before each answer
 }
@@ -76,6 +77,8 @@ func (n *partialNode) answer(ctx context.Context, upstream *rpc.Client, method s
 		return nodeError(-32603, "internal", "failed")
 	case n.bound:
 		return nodeError(-32000, client.NameNotPermitted, "not permitted")
+	case n.needsAsset && params[1] == nil:
+		return nodeError(-32602, "invalidParams", "the asset is missing")
 	case n.noPayees && len(params) > 4:
 		return nodeError(-32602, "invalidParams", "too many parameters")
 	case params[3].(object)["cursor"] == missing:

@@ -55,6 +55,7 @@ type origin struct {
 	nonce      *ledger.Nonce  // of a journaled draft that the sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
+	skipped    bool           // by an earlier run, and this run skips too, so the file probably keeps its paid rows
 	started    time.Time      // of the journal or draft in which a payment from before the period was found
 }
 
@@ -122,7 +123,13 @@ func (m match) describe(row payment) string {
 		reference = "the reference " + safetext.Quote(m.Reference)
 	}
 	when := m.origin.String()
-	if m.signedAsset != row.signedAsset {
+	switch {
+	case m.signedAsset == row.signedAsset:
+	case m.signedAsset == m.Asset:
+		when += ", in the reserve asset"
+	case row.signedAsset == row.Asset:
+		when += ", in a bank's deposit asset"
+	default:
 		when += ", in another bank's deposit asset"
 	}
 	suspect := "possible duplicate: a payment"

@@ -53,19 +53,13 @@ type RowError struct {
 
 func (e *RowError) Error() string { return e.message }
 
-// Pay resends the unresolved transactions and pays the remaining rows. Review must have succeeded.
+// Pay resends the unresolved transactions and pays the remaining rows. Review must have succeeded, and Pay fails if it has stopped the run.
 //
 // Pay stops signing at the first row that is not paid, or when ctx ends. It then waits for the transactions in
 // flight, and returns the cause. Results says what happened to each row.
 func (r *Run) Pay(ctx context.Context, o PayOptions) error {
-	if r.earlier != nil {
-		return errors.New("the run began on an earlier network")
-	}
-	if count := r.Count(); count[Duplicate]+count[Invalid] > 0 {
-		return errors.New("the run has duplicate or invalid rows")
-	}
-	if r.uncovered {
-		return errors.New("the duplicate check has not covered the period")
+	if r.stop != CauseNone {
+		return errors.New(string(r.stop))
 	}
 	s := &sender{Run: r, options: o, queue: r.Remaining(), limit: firstInFlight, stale: true,
 		inFlight: map[*attempt]bool{}, used: map[ledger.Nonce]bool{}, attempts: map[int]int{}, ended: make(chan ending, maxInFlight)}

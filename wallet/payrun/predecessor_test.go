@@ -90,7 +90,7 @@ func TestPaymentsOnAPredecessorNetworkCountAsDuplicates(t *testing.T) {
 	if err := run.Pay(t.Context(), o.options()); err != nil || !slices.Equal(statuses(run), []Status{Skipped, Unknown, Unknown, Paid}) {
 		t.Errorf("an abandoned run: %v, %+v", err, run.Results)
 	}
-	if closed := must(filepath.Glob(filepath.Join(filepath.Dir(path), "*"))); len(closed) != 1 || closedAt(closed[0]).IsZero() {
+	if closed := must(filepath.Glob(filepath.Join(filepath.Dir(path), "*"+journalSuffix))); len(closed) != 1 || closedAt(closed[0]).IsZero() {
 		t.Errorf("the predecessor's journals are %v", closed)
 	}
 	o.spent(1)

@@ -1,11 +1,8 @@
 package payrun
 
 import (
-	"cmp"
 	"context"
-	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -15,13 +12,14 @@ import (
 // amount was corrected or its payment has left the period. Only the user can tell such a row from a rent, so it stops the
 // run, and is never skipped.
 
-// Reuse is a row whose reference has already been paid to its payee, with another amount or before the period. A row without
-// a reference is one if it has an equal payment before the period that an earlier run has skipped, or that is no older than
-// the file's other paid rows.
+// Reuse is a row whose reference has already been paid to its payee, with another amount or before the period. Any row of an old
+// file is one if it has an equal payment since that file was first paid.
 type Reuse struct {
 	Row int
-	// EqualAt is the time of the earlier payment if that has the row's amount and is before the period, and otherwise zero.
-	EqualAt time.Time
+	// PaidAt is the time of the earlier payment, or zero if its outcome is unknown.
+	PaidAt time.Time
+	// Old reports that the payment is equal, and is known to be from before the period. A longer period makes the row a duplicate.
+	Old bool
 	// Garbled reports that the references differ by a wrong encoding, which ReviewOptions.Recurring does not allow.
 	Garbled bool
 }
@@ -58,18 +56,6 @@ func (x referenceIndex) find(row payment, fits func(*candidate) bool) *candidate
 
 func anyAmount(*candidate) bool { return true }
 
-// amountIndex is like referenceIndex, but finds only payments with the row's amount.
-type amountIndex map[ledger.Amount]referenceIndex
-
-func (x amountIndex) add(c *candidate) {
-	if x[c.Amount] == nil {
-		x[c.Amount] = referenceIndex{}
-	}
-	x[c.Amount].add(c)
-}
-
-func (x amountIndex) find(row payment) *candidate { return x[row.Amount].find(row, anyAmount) }
-
 // matchOtherAmounts marks the rows that reuse the reference of a candidate with another amount. Unlike a duplicate, such a row
 // does not use up its payment, and the payment can already have a duplicate.
 func matchOtherAmounts(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
@@ -99,10 +85,9 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		return nil
 	}
 	if s.options.Recurring {
-		matchGarbled(s.Plan, rows, s.candidates, sameAmount, matches) // such a row is an equal payment within the period
+		matchGarbled(s.Plan, rows, s.candidates, matches) // such a row is an equal payment within the period
 		return nil
 	}
-	rows = undecided(rows, matches)
 	interrupted := s.rowsOfUnfinishedRuns()
 	var continued, others []int
 	for _, row := range rows {
@@ -112,96 +97,23 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 			others = append(others, row)
 		}
 	}
-	// An unfinished run can have paid only some of a bill's line items. Its edited file must still pay the others.
+	// The edited file of an unfinished run must finish. Of that run's rows, only the unpaid references are checked again, and not
+	// against its own payments, which can be other line items of one bill.
+	continued = slices.DeleteFunc(undecided(continued, matches), func(row int) bool { return !hasReference(s.leg(row)) })
+	matchGarbled(s.Plan, others, s.candidates, matches)
+	sources := &sourceIndex{plan: s.Plan, rows: slices.Concat(continued, others)}
+	open := undecided(sources.rows, matches)
 	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
 	matchOtherAmounts(s.Plan, others, s.candidates, matches)
-	matchGarbled(s.Plan, others, s.candidates, sameAmount, matches)
-	// A row without a reference is usually a wage, unless the user skips paid rows and no unfinished run explains that.
-	continued = slices.DeleteFunc(continued, s.lacksReference)
-	rows = slices.Concat(continued, others)
-	if s.options.OnDuplicate != Skip {
-		rows = slices.DeleteFunc(rows, s.lacksReference)
-	}
-	if err := s.matchOlder(ctx, rows, time.Time{}, matches); err != nil {
+	if err := searchOld(ctx, []*search{s}, sources, open); err != nil {
 		return err
 	}
-	// If the run stops at old rows anyway, it must list all of them, because the user deletes only those that are listed.
-	from, err := s.filePaidSince(matches)
-	if err != nil || from.IsZero() {
-		return err
-	}
-	return s.matchOlder(ctx, slices.DeleteFunc(undecided(others, matches), func(row int) bool { return !needsOldFile(s.leg(row)) }), from, matches)
-}
-
-// filePaidSince is like firstPaid, but also reaches back to the last run of the same file if that was before the period. A later
-// instalment of an invoice would otherwise hide that run. A file without a paid reference, such as a payroll, can be due again.
-func (s *search) filePaidSince(matches map[int]match) (time.Time, error) {
-	from, last := firstPaid(matches), ""
-	for _, file := range s.journals {
-		if strings.HasSuffix(file.path, "-"+filepath.Base(s.journal.path)) && closedAt(file.path).After(closedAt(last)) {
-			last = file.path
+	for _, row := range open { // an equal payment is closer than a recent top-up
+		if old := sources.matches(s.payment(row), s.Payer); len(old) > 0 && (!matches[row].reused || old[0].match.evidence == beforePeriod) {
+			matches[row] = old[0].match
 		}
 	}
-	hasPaidReference := false
-	for row, m := range matches {
-		isInstalment := (m.evidence == sameReference || m.evidence == otherInvoice) && !m.unfinished() // an edited run must finish
-		hasPaidReference = hasPaidReference || !s.lacksReference(row) && (m.reused || isInstalment)
-	}
-	if !hasPaidReference || last == "" || !closedAt(last).Before(s.review.Since) {
-		return from, nil
-	}
-	h, err := readJournalHeader(last)
-	if err != nil {
-		return from, err
-	}
-	if started := h.Started.Add(-clockMargin); from.IsZero() || started.Before(from) {
-		return started, nil
-	}
-	return from, nil
-}
-
-// needsOldFile reports whether a row can repeat an old payment that only the other rows of its file reveal.
-func needsOldFile(leg ledger.Leg) bool { return !hasReference(leg) || canBeGarbled(leg) }
-
-// matchOlder marks those of the given rows for which findOlder finds a payment. An equal payment replaces a recent one with
-// another amount, such as a top-up, because only the equal one shows when the file was paid.
-func (s *search) matchOlder(ctx context.Context, rows []int, firstPaid time.Time, matches map[int]match) error {
-	corrected := slices.DeleteFunc(slices.Clone(rows), func(row int) bool { return !matches[row].reused || matches[row].evidence != otherAmount })
-	rows = append(undecided(rows, matches), corrected...)
-	older, err := s.findOlder(ctx, rows, firstPaid)
-	if err != nil {
-		return err
-	}
-	for _, i := range rows {
-		row := s.payment(i)
-		if c := cmp.Or(older.byAmount.find(row), older.equal[searchKey(row.Leg)]); c != nil {
-			matches[i] = match{candidate: c, evidence: beforePeriod, reused: true}
-		} else if c := older.found.find(row, anyAmount); c != nil && !matches[i].reused {
-			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
-		}
-	}
-	matchGarbled(s.Plan, rows, older.garbled, beforePeriod, matches)
 	return nil
-}
-
-// clockMargin covers the difference between this machine's clock and the block time.
-const clockMargin = time.Hour
-
-// firstPaid returns a time shortly before the run of the oldest equal payment from before the period, or zero if no row has one.
-func firstPaid(matches map[int]match) (first time.Time) {
-	for _, m := range matches {
-		if m.evidence != beforePeriod {
-			continue
-		}
-		at := m.started
-		if paid := time.Unix(int64(m.time), 0); !m.pending() && (at.IsZero() || paid.Before(at)) { // a run can skip an earlier payment
-			at = paid
-		}
-		if at = at.Add(-clockMargin); first.IsZero() || at.Before(first) {
-			first = at
-		}
-	}
-	return first
 }
 
 // rowsOfUnfinishedRuns returns the leg digests of the rows of the payer's other unfinished runs.
@@ -216,13 +128,12 @@ func (s *search) rowsOfUnfinishedRuns() map[string]bool {
 }
 
 func (m match) reuse(row int) Reuse {
-	if m.evidence == beforePeriod && !m.pending() {
-		return Reuse{Row: row, EqualAt: time.Unix(int64(m.time), 0)}
+	r := Reuse{Row: row, Garbled: m.evidence == sameAmount}
+	if !m.pending() {
+		r.PaidAt, r.Old = time.Unix(int64(m.time), 0), m.evidence == beforePeriod
 	}
-	return Reuse{Row: row, Garbled: m.evidence == sameAmount}
+	return r
 }
 
 // hasReference reports whether a leg's reference can name an invoice. A placeholder such as a dash or zero cannot.
 func hasReference(leg ledger.Leg) bool { return leg.Reference != "" && compact(leg.Reference) != "" }
-
-func (p Plan) lacksReference(row int) bool { return !hasReference(p.leg(row)) }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -49,6 +50,14 @@ type ReviewOptions struct {
 	Abandon func(started time.Time) bool
 	// AbandonAll abandons unfinished runs of any age, except a run of the same plan on an earlier network.
 	AbandonAll bool
+	// Doubts say why rows may not be due, and Unconfirmed has the repeated rows unless the user has confirmed them. Both stop
+	// the run until their rows are signed or skipped.
+	Doubts      []csvfile.Problem
+	Unconfirmed []RepeatedRow
+	// MustResume stops a run that Open has not resumed.
+	MustResume bool
+	// Draft means that the run only builds a transaction file, so that Check.Problems do not stop it.
+	Draft bool
 	// Progress receives status messages.
 	Progress func(string)
 }
@@ -76,8 +85,12 @@ type Conflict struct {
 // Review is what the user must know before a run pays.
 type Review struct {
 	Check
+	// Stop is the reason why the run must neither pay nor build a draft, or CauseNone.
+	Stop Cause
+	// Doubts are the problems that ReviewOptions.Doubts and Unconfirmed have for rows that the run would sign.
+	Doubts []csvfile.Problem
 	// Earlier is the unfinished run of this plan on an earlier network, or nil. If it is set, Results are that run's,
-	// nothing was checked, and Pay fails.
+	// and nothing was checked.
 	Earlier *EarlierRun
 	// Since is the start of the period that the duplicate check had to cover.
 	Since time.Time
@@ -89,12 +102,13 @@ type Review struct {
 	// then covered only this machine's journals for the predecessor's part of the period.
 	Predecessor string
 	// Uncovered reports that this machine's journals do not reach back over the part of the period that the nodes lack,
-	// so the rows that remain may have been paid. Pay then fails. CoveredSince is the start of the part that the check has
-	// covered, or zero if that is unknown.
+	// so the rows that remain may have been paid. CoveredSince is the start of the part that the check has covered, or
+	// zero if that is unknown.
 	Uncovered    bool
 	CoveredSince time.Time
-	// Matches is the number of rows that match an earlier payment.
-	Matches int
+	// Open is the number of rows that were compared, because the run had not paid or skipped them. Matches of them match an
+	// earlier payment.
+	Open, Matches int
 	// Conflicts are among those rows. They stop the run, and cannot be skipped.
 	Conflicts []Conflict
 	// Reused are among the other rows. They stop the run too, and cannot be skipped.
@@ -116,7 +130,7 @@ type Review struct {
 	Unfinished time.Time
 	// Repeating reports that such a run, or the resumed one, was told to repeat payments.
 	Repeating bool
-	// Later is the number of matches that are not repeated, because they were made after that decision.
+	// Later is the number of matches that Continue skips, because they were made after that run began.
 	Later int
 	// Undecided is the start of an unfinished run if it is older than the period, and its journal cannot show whether it has been
 	// completed. The run must then not skip rows.
@@ -135,8 +149,19 @@ type Review struct {
 	Withheld []*ledger.Tx
 }
 
-// Review brings the results up to date, marks duplicates, and checks the remaining rows against the ledger.
+// Review brings the results up to date, marks duplicates, checks the remaining rows against the ledger, and decides whether
+// the run must stop.
 func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
+	review, err := r.examine(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	r.stop = r.cause(review, o)
+	review.Stop = r.stop
+	return review, nil
+}
+
+func (r *Run) examine(ctx context.Context, o ReviewOptions) (*Review, error) {
 	status, err := r.node.Status(ctx)
 	if err != nil {
 		return nil, err
@@ -145,11 +170,8 @@ func (r *Run) Review(ctx context.Context, o ReviewOptions) (*Review, error) {
 		return nil, err
 	}
 	review := &Review{Since: periodStart(status, r.Started, o.Period)}
-	if r.earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil {
-		return nil, err
-	}
-	if review.Earlier = r.earlier; r.earlier != nil {
-		return review, nil
+	if review.Earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil || review.Earlier != nil {
+		return review, err
 	}
 	if err := r.checkHistory(ctx, status, r.journal.path, r.lastPaid); err != nil {
 		return nil, err
@@ -262,15 +284,19 @@ func (s *search) match(rows []int) (map[int]match, error) {
 	on, since := s.options.OnDuplicate, s.continuedSince()
 	if on == Continue && since == 0 {
 		return nil, ErrNothingToContinue
-	} else if !on.repeats() {
+	} else if on.repeats() {
+		s.repeats = cmp.Or(since, s.status.BlockTime)
+	}
+	if since == 0 || !on.repeats() && !s.review.Repeating {
 		return matches, nil
 	}
-	if s.repeats = cmp.Or(since, s.status.BlockTime); since != 0 {
-		covered := func(c *candidate) bool { return !c.unfinished() && !c.pending() && c.time <= since }
-		for row, m := range pair(s.Plan, rows, slices.DeleteFunc(s.candidates, covered), on) {
-			if m.later = m.evidence < sameAmount; m.later {
-				matches[row] = m
-			}
+	covered := func(c *candidate) bool { return !c.unfinished() && !c.pending() && c.time <= since }
+	for row, m := range pair(s.Plan, rows, slices.DeleteFunc(slices.Clone(s.candidates), covered), on) {
+		if m.later = m.evidence < sameAmount; !m.later {
+			continue
+		}
+		if s.review.Later++; on.repeats() {
+			matches[row] = m
 		}
 	}
 	return matches, nil
@@ -304,7 +330,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 	if err := s.run(ctx); err != nil {
 		return err
 	}
-	review.Drafts = s.draftNonces(unsigned)
+	review.Open, review.Drafts = len(rows), s.draftNonces(unsigned)
 	matches, err := s.match(rows)
 	if err != nil {
 		return err
@@ -332,9 +358,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		if action == Skip && o.StopAtStale && review.noteStale(m) {
 			action = Stop
 		}
-		if review.Matches++; m.later {
-			review.Later++
-		}
+		review.Matches++
 		switch signed := i >= len(unsigned); {
 		case action == Repeat:
 		case action == Stop && !signed:

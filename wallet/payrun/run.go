@@ -7,8 +7,8 @@
 // A run has three steps:
 //
 //  1. Open locks the payer's journals and loads the run's journal, if an earlier process left one.
-//  2. Review finds out what is already paid, looks for duplicates, and simulates the remaining rows.
-//     It signs and sends nothing.
+//  2. Review finds out what is already paid, looks for duplicates, simulates the remaining rows, and
+//     decides whether the run must stop. It signs and sends nothing.
 //  3. Pay signs, journals and sends the remaining rows. Finish then closes the journal, so that the
 //     same rows start a new run next time.
 //
@@ -67,6 +67,8 @@ type Plan struct {
 	Message string // the digest of the file's message ID; may be empty
 	Memo    string // of every transaction
 	Atomic  bool   // one transaction for all rows, instead of one for each
+	// KeepAssets prevents Open from resuming a run that pays some of the rows in their reserve asset.
+	KeepAssets bool
 
 	assets assetMap // set by the duplicate check
 }
@@ -177,30 +179,35 @@ type Run struct {
 	resumed    *header    // of the loaded journal; nil for a new run
 	repeats    uint64     // see header.Repeats
 	covered    int64      // see header.Covered
-	uncovered  bool       // see Review.Uncovered
+	stop       Cause      // see Review.Stop
 
-	paidAt  map[int]uint64 // the block time of each row that the loaded journal records as paid
-	earlier *EarlierRun    // if not nil, the run must not pay
+	paidAt    map[int]uint64 // the block time of each row that the loaded journal records as paid
+	requested []payfile.Row  // the rows that Open was given, for Restart
 
 	unfinished []*otherRun          // the payer's other unfinished runs
 	abandoned  map[string]time.Time // the start of each unfinished run that this run replaces, by the path of its journal
 }
 
 // Open locks the payer's journals under dir, and loads the plan's journal if it exists. The caller must
-// call Close. If another process holds the lock, the error is ErrLocked.
+// call Close. A resumed run has the assets of its journal. If another process holds the lock, the error is ErrLocked.
 func Open(node Node, dir string, plan Plan) (*Run, error) {
 	dir = journalDir(dir, node.Network(), plan.Payer)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	r := &Run{Plan: plan, node: node, dir: dir, lock: flock.New(filepath.Join(dir, "lock")), abandoned: map[string]time.Time{}}
+	r := &Run{Plan: plan, requested: plan.Rows, node: node, dir: dir, lock: flock.New(filepath.Join(dir, "lock")), abandoned: map[string]time.Time{}}
 	if locked, err := r.lock.TryLock(); err != nil {
 		return nil, fmt.Errorf("lock %s: %w", r.lock.Path(), err)
 	} else if !locked {
 		return nil, ErrLocked
 	}
+	cleanCache(dir)
 	r.reset()
-	if err := r.load(node.Network()); err != nil {
+	err := r.adoptJournalAssets()
+	if err == nil {
+		err = r.load(node.Network())
+	}
+	if err != nil {
 		r.Close()
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -118,6 +119,13 @@ type source struct {
 	old    bool // it was paid before the period
 }
 
+func (s source) precedes(other source) bool {
+	return cmp.Or(cmp.Compare(s.rank, other.rank), bytes.Compare(s.id[:], other.id[:])) < 0
+}
+
+// lastRank is the rank of a source whose outcome is unknown, and that is not among the recent drafts.
+const lastRank = math.MaxInt
+
 // slot is what only one source can use: a draft's nonce, or else the source's ID.
 type slot struct {
 	sender crypto.Address
@@ -126,76 +134,67 @@ type slot struct {
 }
 
 // sourceIndex has, for each key of some rows, the payments of each source with that key.
-type sourceIndex map[ruleKey]map[source]keyedPayments
-
-type keyedPayments struct {
-	first *candidate
-	count int
+type sourceIndex struct {
+	plan Plan
+	rows []int
+	keys map[ruleKey]map[source]keyedPayments // nil until a payment is added
+	// firstPaid is shortly before the first old payment that has a row's reference, or that a run has skipped. It is zero unless
+	// there is such a payment, which makes the file old.
+	firstPaid time.Time
 }
 
-func newSourceIndex(p Plan) sourceIndex {
-	x := sourceIndex{}
-	for row := range p.Rows {
-		_, keys := ruleKeys(p.payment(row))
-		for _, key := range keys {
-			x[key] = map[source]keyedPayments{}
-		}
-	}
-	return x
+type keyedPayments struct {
+	latest *candidate
+	count  int
 }
 
 // add adds a payment. isCopy means that the source already has another version of it, so that it does not count again.
-func (x sourceIndex) add(s source, c *candidate, isCopy bool) {
-	keys, _ := ruleKeys(c.payment)
-	for _, key := range keys {
-		if sources := x[key]; sources != nil && !(isCopy && sources[s].count > 0) {
-			sources[s] = keyedPayments{cmp.Or(sources[s].first, c), sources[s].count + 1}
-		}
-	}
-}
-
-// firstPaid applies the function firstPaid to each row's latest equal payment from before the period. A row without a reference
-// is usually a wage, so it repeats an old payment only if the other rows show that the file was paid by then.
-func (x sourceIndex) firstPaid(p Plan) time.Time {
-	latest := map[int]match{}
-	for row := range p.Rows {
-		if p.lacksReference(row) {
-			continue
-		}
-		_, keys := ruleKeys(p.payment(row))
-		for _, key := range keys {
-			for s, payments := range x[key] {
-				other, exists := latest[row]
-				if s.old && key.rule == byAmountAndReference && (!exists || isLater(payments.first.origin, other.origin)) {
-					latest[row] = match{candidate: payments.first, evidence: beforePeriod}
-				}
+func (x *sourceIndex) add(s source, c *candidate, isCopy bool) {
+	if x.keys == nil {
+		x.keys = map[ruleKey]map[source]keyedPayments{}
+		for _, row := range x.rows {
+			_, keys := ruleKeys(x.plan.payment(row))
+			for _, key := range keys {
+				x.keys[key] = map[source]keyedPayments{}
 			}
 		}
 	}
-	return firstPaid(latest)
-}
-
-func isLater(a, b origin) bool {
-	return cmp.Or(cmp.Compare(a.unixTime(), b.unixTime()), a.started.Compare(b.started)) > 0
-}
-
-// matchesOf returns all the matches of each row. The closest come first, and then the latest.
-func (x sourceIndex) matchesOf(p Plan, firstPaid time.Time, payerOf func(row int) crypto.Address) [][]Match {
-	all := make([][]Match, len(p.Rows))
-	for row := range p.Rows {
-		all[row] = x.matches(p.payment(row), payerOf(row), firstPaid)
+	keys, _ := ruleKeys(c.payment)
+	for _, key := range keys {
+		sources := x.keys[key]
+		known := sources[s]
+		if sources == nil || isCopy && known.count > 0 {
+			continue
+		}
+		if known.latest == nil || s.old && known.latest.unixTime() < c.unixTime() {
+			known.latest = c
+		}
+		sources[s] = keyedPayments{known.latest, known.count + 1}
+		if began := c.began(); s.old && (key.rule == byReference || c.skipped) && (x.firstPaid.IsZero() || began.Before(x.firstPaid)) {
+			x.firstPaid = began
+		}
 	}
-	return all
 }
 
-// countsAsOld reports whether a payment from before the period can match a row that no reference identifies, given the result
-// of firstPaid.
+// began returns a time shortly before a payment and the other payments of its run.
+func (o origin) began() time.Time {
+	at := time.Unix(o.unixTime(), 0)
+	if !o.started.IsZero() && o.started.Before(at) { // a run can skip an earlier payment
+		at = o.started
+	}
+	return at.Add(-clockMargin)
+}
+
+// countsAsOld reports whether a payment from before the period can match a row that no reference identifies.
 func (o origin) countsAsOld(firstPaid time.Time) bool {
 	return !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
 }
 
-// matches returns the matches of a row.
-func (x sourceIndex) matches(row payment, from crypto.Address, firstPaid time.Time) (matches []Match) {
+// matches returns all the matches of a row that an account pays. The closest come first, and then the latest.
+func (x *sourceIndex) matches(row payment, from crypto.Address) (matches []Match) {
+	if x.keys == nil {
+		return nil
+	}
 	type found struct {
 		source
 		match
@@ -204,13 +203,13 @@ func (x sourceIndex) matches(row payment, from crypto.Address, firstPaid time.Ti
 	bySlot := map[slot]found{}
 	_, keys := ruleKeys(row)
 	for _, key := range keys {
-		for s, payments := range x[key] {
-			m, applies := key.rule.match(row, payments.first, s.old)
+		for s, payments := range x.keys[key] {
+			m, applies := key.rule.match(row, payments.latest, s.old)
 			identified := hasReference(row.Leg) && key.rule != byGarbledReference
-			if !applies || s.old && !identified && !m.countsAsOld(firstPaid) {
+			if !applies || s.old && !identified && !m.countsAsOld(x.firstPaid) {
 				continue
 			}
-			if other, exists := bySlot[s.slot]; !exists || s.rank < other.rank {
+			if other, exists := bySlot[s.slot]; !exists || s.precedes(other.source) {
 				bySlot[s.slot] = found{s, m, payments.count}
 			} else if s == other.source && payments.count > other.count {
 				bySlot[s.slot] = found{s, other.match, payments.count}
