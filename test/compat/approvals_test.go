@@ -3,11 +3,13 @@
 package compat
 
 import (
+	"errors"
 	"log/slog"
 	"maps"
 	"net"
 	"net/url"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -19,6 +21,7 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 	"github.com/tallystick/tallystick/test/compat/released"
 	"github.com/tallystick/tallystick/wallet/approvals"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // The current approvals service opens a data directory that an old release wrote. The drafts, signatures, withdrawals,
@@ -72,6 +75,62 @@ func TestApprovalsServiceKeepsItsDraftsAfterUpgrade(t *testing.T) {
 			t.Errorf("the service paid %s cents, want only the half-signed draft's 400 and the sent draft's 800", paid)
 		}
 	})
+}
+
+// An old release's uploads keep their files, and its key change still shows the old keys.
+func TestApprovalsServiceKeepsUploadsAndKeyChangesAfterUpgrade(t *testing.T) {
+	forEach(t, sinceNinth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		drafts := n.was.Drafts
+		browser, uploaded := n.uploadAgain()
+		if uploaded != drafts.OpenUpload {
+			t.Errorf("the same file leads to %s, want %s", uploaded, drafts.OpenUpload)
+		}
+		for draft, want := range map[string]string{drafts.PaidUpload: homes.UploadFile, drafts.KeyChange: "Added"} {
+			if _, page, err := browser.Visit(draft, nil); !strings.Contains(page, want) {
+				t.Errorf("%s does not show %q: %v\n%s", draft, want, err, page)
+			}
+		}
+		before := n.balance(homes.Treasury)
+		check(t, errors.Join(browser.Sign(uploaded, "alice"), browser.Sign(uploaded, "erin")))
+		waitStatus(t, browser, uploaded, "paid")
+		if paid, _ := before.Sub(n.balance(homes.Treasury)); paid != ledger.NewAmount(12800) {
+			t.Errorf("the service paid %s cents, want only the open upload's 12800", paid)
+		}
+	})
+}
+
+// If an upload's draft is lost, only its journal shows that the draft exists. The same file must then get that draft's nonce,
+// so that they cannot both be paid.
+func TestUploadJournalOfAnOldReleasePreventsASecondPayableDraft(t *testing.T) {
+	forEach(t, sinceNinth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		file := filepath.Join(n.dir, homes.Approvals, path.Base(n.was.Drafts.OpenUpload)+".json")
+		text, err := os.ReadFile(file)
+		check(t, errors.Join(err, os.Remove(file)))
+		lost, err := txfile.Parse(text)
+		check(t, err)
+
+		browser, uploaded := n.uploadAgain()
+		again, err := browser.File(uploaded)
+		check(t, err)
+		if again.Body.Nonce != lost.Body.Nonce {
+			t.Errorf("the new draft has the nonce %d, want %d", again.Body.Nonce, lost.Body.Nonce)
+		}
+	})
+}
+
+// uploadAgain starts the node and the service, and uploads the file of the open upload.
+func (n *opened) uploadAgain() (browser homes.Browser, draft string) {
+	n.t.Helper()
+	n.start()
+	browser, err := n.serveApprovals(filepath.Join(n.home, "apikeys.toml"))
+	check(n.t, err)
+	file, err := os.ReadFile(filepath.Join(n.dir, homes.UploadFile))
+	check(n.t, err)
+	draft, err = browser.Upload(file)
+	check(n.t, err)
+	return browser, draft
 }
 
 // draftFiles returns the contents of the drafts' files by name.

@@ -4,9 +4,15 @@ package compat
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -27,6 +33,49 @@ func TestIdempotencyKeysPreventDoublePaymentAfterUpgrade(t *testing.T) {
 			t.Error(difference)
 		}
 	})
+}
+
+// The successor network lacks the predecessor's blocks, so only a kept store can pay a new key on it. An old release's store is
+// kept, either by its mark or because it precedes the marks.
+func TestStoresOfOldReleasesStayKept(t *testing.T) {
+	forEach(t, sinceFourth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.SuccessorNode)
+		n.start()
+		for _, p := range n.newKeys() {
+			n.tally(p.TallyArguments(time.Hour, patience)...)
+			if slices.Contains(sinceNinth, r) {
+				n.removeMark(p.Store)
+				p.Key += ", without the mark"
+				n.tallyExits(exitUnknown, p.TallyArguments(time.Hour, patience)...) // the predecessor may have paid it
+			}
+		}
+	})
+}
+
+// newKeys returns a payment under a new key for each of the predecessor's stores.
+func (n *opened) newKeys() (payments []homes.KeyedPayment) {
+	for _, p := range n.predecessor.Keyed {
+		if p.Outcome == wire.OutcomePaid {
+			payments = append(payments, homes.KeyedPayment{Store: p.Store, Payer: p.Payer, Key: "new", Reference: "INV-18"})
+		}
+	}
+	if len(payments) != 2 {
+		n.t.Fatalf("want a payment for each of two stores, got %+v", payments)
+	}
+	return payments
+}
+
+// removeMark deletes the record that marks a directory store as kept.
+func (n *opened) removeMark(store string) {
+	records, err := filepath.Glob(filepath.Join(n.dir, store, "*", "1.json"))
+	check(n.t, err)
+	for _, record := range records {
+		text, err := os.ReadFile(record)
+		check(n.t, err)
+		if strings.Contains(string(text), "tallystick-kept-store-1") {
+			check(n.t, os.RemoveAll(filepath.Dir(record)))
+		}
+	}
 }
 
 // repeatKeyed calls pay to repeat each recorded payment with its idempotency key; pay returns the receipt. A
@@ -58,7 +107,20 @@ func (n *opened) repeatKeyed(pay func(homes.KeyedPayment) string) {
 // balance returns the available cents of a ledgertest account.
 func (n *opened) balance(name string) ledger.Amount {
 	n.t.Helper()
-	balance, err := n.client.Balance(n.t.Context(), ledgertest.Address(name), n.client.Network().Settlement, nil)
+	return n.balanceIn(name, "EUR")
+}
+
+// balanceIn is like balance, for any asset.
+func (n *opened) balanceIn(name, symbol string) ledger.Amount {
+	n.t.Helper()
+	balance, err := n.client.Balance(n.t.Context(), ledgertest.Address(name), n.asset(symbol), nil)
 	check(n.t, err)
 	return balance.Available
+}
+
+func (n *opened) asset(symbol string) crypto.Address {
+	n.t.Helper()
+	var asset wire.Asset
+	check(n.t, json.Unmarshal(n.answer(homes.Question{Method: "ledger_getAsset", Params: fmt.Appendf(nil, "[%q]", symbol)}), &asset))
+	return asset.Asset
 }

@@ -30,7 +30,6 @@ func TestMixedReleasesRunInOneNetwork(t *testing.T) {
 	t.Run("downgrade", func(t *testing.T) { testDowngrade(t, old) })
 	t.Run("rolling upgrade", func(t *testing.T) { testRollingUpgrade(t, latest, old) })
 	t.Run("newest protocol", func(t *testing.T) { testNewestProtocol(t, latest, old) })
-	t.Run("upgrade to deposits", func(t *testing.T) { testDepositUpgrade(t, old) })
 	if network.InCampaign() {
 		t.Run("median switch", func(t *testing.T) { testMedianSwitch(t, old) })
 	}

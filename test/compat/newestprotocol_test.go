@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
@@ -24,8 +25,8 @@ const (
 
 // testNewestProtocol runs a release and the current code as the only two validators, so every block needs the votes
 // of both. The network starts with the release's newest protocol version. Both validators must propose blocks,
-// exchange pending transactions and apply a direct debit, and the current code must resume in the release's home.
-// Both then run a successor network.
+// exchange pending transactions, and apply a direct debit and a payment between banks. The current code must resume in the
+// release's home. Both then run a successor network.
 func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	m := &mixed{t: t, nonces: map[string]ledger.Nonce{}, Network: network.New(t, 2, network.Options{
 		People:  []string{payer, debtor, creditor},
@@ -42,6 +43,7 @@ func testNewestProtocol(t *testing.T, r released.Release, binary string) {
 	m.gossip(0, 1)
 	m.gossip(1, 0)
 	m.collectDirectDebit()
+	m.payAcrossBanks()
 	load.Stop()
 	m.showsRelease(r, 0)
 
@@ -98,4 +100,42 @@ func (m *mixed) mustReject(i int, sender string, op ledger.Operation, code ledge
 		}
 		return err
 	})
+}
+
+// payAcrossBanks founds two banks, and has the debtor pay 30 to the creditor. Every validator must have credited it.
+func (m *mixed) payAcrossBanks() {
+	m.t.Helper()
+	node, err := client.Dial(m.t.Context(), m.RPC(m.last()).URL())
+	check(m.t, err)
+	defer node.Close()
+	do := func(op ledger.Operation, names ...string) {
+		m.t.Helper()
+		var signers []client.Signer
+		for _, name := range names {
+			signers = append(signers, client.NewLocalSigner(ledgertest.Key(name)))
+		}
+		_, err := node.Pay(m.t.Context(), signers[0].Address(), op, client.PayOptions{}, signers...)
+		check(m.t, err)
+	}
+	at, reserve := ledgertest.Address, m.Ledger.Settlement
+	found := func(member, issuer, customer string) (asset crypto.Address) {
+		do(&ledger.AdmitAccount{Account: at(issuer)}, member)
+		do(&ledger.CreateDeposit{Symbol: issuer, Name: issuer, ReserveAsset: reserve, Member: at(member)}, issuer, member)
+		asset = m.Ledger.AssetAddress(at(issuer), 0)
+		do(&ledger.ApproveHolder{Asset: asset, Account: at(customer)}, issuer)
+		do(&ledger.ChooseDeposit{Asset: asset}, customer)
+		return asset
+	}
+	paid, credited := found("validator0", "BANKA", debtor), found("validator1", "BANKB", creditor)
+	do(&ledger.Transfer{Legs: []ledger.Leg{{From: at(debtor), To: at("BANKA"), Asset: reserve, Amount: ledger.NewAmount(100)}}}, debtor)
+	do(&ledger.Issue{Asset: paid, To: at(debtor), Amount: ledger.NewAmount(100)}, "BANKA")
+	do(&ledger.Transfer{Legs: []ledger.Leg{{From: at(debtor), To: at(creditor), Asset: paid, Amount: ledger.NewAmount(30)}}}, debtor)
+	height := m.Height()
+	for _, i := range m.All() {
+		m.WaitHeight(i, height)
+		var balance wire.Balance
+		if m.Read(i, &balance, network.Ask("ledger_getBalance", at(creditor), credited)); balance.Available != ledger.NewAmount(30) {
+			m.t.Errorf("validator %d has the balance %s, want 30", i, balance.Available)
+		}
+	}
 }

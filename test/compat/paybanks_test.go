@@ -7,8 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
-	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/client"
@@ -19,13 +17,16 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// Release 0.8.0 cannot read the events of a conversion, so its simulation of one fails. Its payments still convert if the
-// payee chooses another bank after they were signed. If the payee then returns to the payer's bank, the simulation passes
-// again, and only the duplicate check keeps 0.8.0 from paying twice.
-func TestPaymentsOfReleaseWithoutDepositsArePaidOnceIfTheyConvert(t *testing.T) {
-	r := released.All[slices.IndexFunc(released.All, func(r released.Release) bool { return r.Name == "0.8.0" })]
-	programs := map[string]string{thisBuild: network.Build(t), r.Name: releaseBinary(t, r)}
-	t.Parallel()
+// An old release's run and keyed payment are interrupted. Their transactions convert, because the payee chooses another bank
+// after they were signed. The current build must finish both, and pay nothing twice even if their records are then lost.
+func TestInterruptedPaymentsOfAnOldReleaseArePaidOnceIfTheyConvert(t *testing.T) {
+	for _, r := range payReleases(sinceEighth) {
+		programs := map[string]string{thisBuild: network.Build(t), r.Name: releaseBinary(t, r)}
+		t.Run(r.Name, func(t *testing.T) { testConvertedPayments(t, r, programs) })
+	}
+}
+
+func testConvertedPayments(t *testing.T, r released.Release, programs map[string]string) {
 	const payee = "Harbour" // the first entry of addressBook
 	n := network.New(t, 1, network.Options{
 		People:  []string{payer, debtor, payee},
@@ -57,20 +58,6 @@ func TestPaymentsOfReleaseWithoutDepositsArePaidOnceIfTheyConvert(t *testing.T) 
 	bulk.deliver(inFlight[:4])
 	keyed.deliver(transfer)
 
-	a.Choose(payee)
-	for _, lost := range [][]string{nil, {"HOME=" + t.TempDir()}} { // with and without the journal and the idempotency store
-		for _, cmd := range []*exec.Cmd{bulk.command(r.Name, file.with(skipFlag)), keyed.transfer(r.Name, order)} {
-			cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, lost...), nil, nil
-			if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), `unknown event type "paidOut"`) {
-				t.Errorf("%v: %v, want it to stop at the conversion\n%s", cmd.Args, err, out)
-			}
-		}
-	}
-	if got := slices.Concat(bulk.transfers(), keyed.transfers()); len(got) != 4+1 {
-		t.Fatalf("after the repeats, the payments are %q", got)
-	}
-
-	b.Choose(payee)
 	for _, step := range []payStep{file.with(), file.with(skipFlag)} {
 		bulk.run(thisBuild, step, 0)
 		check(t, keyed.transfer(thisBuild, order).Run())

@@ -14,8 +14,10 @@ import (
 	"github.com/tallystick/tallystick/test/compat/released"
 )
 
-// exitDuplicates is the exit code of `tally pay` if rows match earlier payments.
-const exitDuplicates = 11
+const (
+	exitUnknown    = 8  // the outcome of a payment is unknown
+	exitDuplicates = 11 // the payments match earlier ones
+)
 
 // `tally pay --resume` finishes a run from the journal that an old release left. It must skip the paid rows, and pay the
 // last row with the transaction that the old release signed. Running the file again must then pay nothing.
@@ -28,6 +30,21 @@ func TestPayCommandResumesAPaymentFileThatAnOldReleaseLeftUnfinished(t *testing.
 		n.payFile(homes.UnfinishedFile, exitDuplicates, withStatus(n.was.Unfinished, "duplicate"))
 		if paid, _ := before.Sub(n.balance(homes.Payer)); paid != ledger.NewAmount(300) {
 			t.Errorf("the runs paid %s cents, want only the last row's 300", paid)
+		}
+	})
+}
+
+// The same holds for a run in a deposit asset, whose payments convert.
+func TestPayCommandResumesARunBetweenBanksThatAnOldReleaseLeftUnfinished(t *testing.T) {
+	forEach(t, sinceNinth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		n.start()
+		before := n.balanceIn(homes.Merchant, homes.DepositB)
+		customer := []string{"--asset", homes.DepositA, "--keys", homes.Customer}
+		n.payFileAs(customer, homes.DepositFile, 0, withStatus(n.was.UnfinishedDeposits, "paid"), "--resume")
+		n.payFileAs(customer, homes.DepositFile, exitDuplicates, withStatus(n.was.UnfinishedDeposits, "duplicate"))
+		if received, _ := n.balanceIn(homes.Merchant, homes.DepositB).Sub(before); received != ledger.NewAmount(300) {
+			t.Errorf("the runs paid %s cents, want only the last row's 300", received)
 		}
 	})
 }
@@ -71,12 +88,33 @@ func TestPaymentSavedByAnOldReleaseIsNotPaidTwiceWhenResent(t *testing.T) {
 	})
 }
 
-// payFile runs `tally pay` with the fixture's journals, and checks its exit code and rows. --duplicate-period is 100
-// years, so that the fixture's payments never become too old to count as duplicates.
+// A command of an old release timed out. Repeating it must send the transaction in its automatic record, and sign no other.
+func TestCommandThatTimedOutInAnOldReleasePaysOnceWhenRepeated(t *testing.T) {
+	forEach(t, sinceNinth, func(t *testing.T, r released.Release) {
+		n := unpack(t, r, homes.Stopped)
+		n.start()
+		before := n.balance(homes.Sender)
+		for range 2 {
+			n.tallyExits(exitDuplicates, append(n.was.TimedOut, "--timeout", patience.String())...)
+		}
+		if paid, _ := before.Sub(n.balance(homes.Sender)); paid != ledger.NewAmount(homes.KeyedCents) {
+			t.Errorf("the repeats paid %s cents, want %d", paid, homes.KeyedCents)
+		}
+	})
+}
+
+// payFile runs `tally pay` for homes.Payer, with the fixture's journals, and checks its exit code and rows.
+// --duplicate-period is 100 years, so that the fixture's payments never become too old to count as duplicates.
 func (n *opened) payFile(file string, exitCode int, want []homes.Row, flags ...string) {
 	n.t.Helper()
-	out := n.tallyExits(exitCode, append([]string{"pay", file, "--asset", "EUR", "--keys", homes.PayerKeys, "--journal-dir", homes.Journals,
-		"--duplicate-period", "36500d", "--timeout", patience.String(), "--yes", "--json"}, flags...)...)
+	n.payFileAs([]string{"--asset", "EUR", "--keys", homes.PayerKeys}, file, exitCode, want, flags...)
+}
+
+// payFileAs is like payFile, with the flags that select another asset and payer.
+func (n *opened) payFileAs(payer []string, file string, exitCode int, want []homes.Row, flags ...string) {
+	n.t.Helper()
+	out := n.tallyExits(exitCode, slices.Concat([]string{"pay", file, "--journal-dir", homes.Journals,
+		"--duplicate-period", "36500d", "--timeout", patience.String(), "--yes", "--json"}, payer, flags)...)
 	var got struct{ Rows []homes.Row }
 	check(n.t, json.Unmarshal([]byte(out), &got))
 	if len(want) == 0 || !slices.Equal(got.Rows, want) {

@@ -21,10 +21,10 @@ import (
 	"github.com/tallystick/tallystick/test/network"
 )
 
-// payReleases returns the releases whose journals are tested: the latest, or all in a campaign.
-func payReleases() []released.Release {
+// payReleases returns the releases whose journals are tested: the latest, or all candidates in a campaign.
+func payReleases(candidates []released.Release) []released.Release {
 	if network.InCampaign() {
-		return sinceThird
+		return candidates
 	}
 	return []released.Release{released.Latest()}
 }
@@ -58,11 +58,12 @@ var interruptions = []interruption{
 // must also detect duplicates from the journal of a run that the old release completed.
 func TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway(t *testing.T) {
 	g, rounds := &payGenerator{Rand: network.Random(t)}, network.Rounds(t, 1, 1, 20)
-	n := newPayNetwork(t, rounds*len(payReleases())*(len(interruptions)+1))
-	for _, r := range payReleases() {
+	releases := payReleases(sinceThird)
+	n := newPayNetwork(t, rounds*len(releases)*(len(interruptions)+1))
+	for _, r := range releases {
 		n.programs[r.Name] = releaseBinary(t, r)
 	}
-	for _, r := range slices.Repeat(payReleases(), rounds) {
+	for _, r := range slices.Repeat(releases, rounds) {
 		for _, at := range interruptions {
 			before := g.file(at.traits, interruptedRows-1)
 			before.rows = append(before.rows, before.rows[0]) // add a duplicate row, which is still unsigned at the kill
@@ -72,7 +73,7 @@ func TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway(t *testing.T) 
 			}
 			t.Run(r.Name+"/"+at.name, func(t *testing.T) {
 				t.Parallel()
-				n.newClerk(t).testInterrupted(r.Name, at, before, after)
+				n.newClerk(t).testInterrupted(r, at, before, after)
 			})
 		}
 		before := g.file(g.traits(), 3)
@@ -84,13 +85,17 @@ func TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway(t *testing.T) 
 	}
 }
 
-func (c *clerk) testInterrupted(release string, at interruption, before, after paymentFile) {
+func (c *clerk) testInterrupted(r released.Release, at interruption, before, after paymentFile) {
+	var confirmation []string // of the repeated row, which earlier releases paid without one
+	if slices.Contains(sinceNinth, r) {
+		confirmation = []string{totalFlag}
+	}
 	want := after.rows
 	if slices.Contains(at.flags, repeatFlag) {
-		c.run(release, before.with(), 0)
+		c.run(r.Name, before.with(confirmation...), 0)
 		want = slices.Concat(before.rows, after.rows)
 	}
-	inFlight := c.interrupt(release, before, at)
+	inFlight := c.interrupt(r.Name, before, at, confirmation...)
 	c.deliver(inFlight[:at.committed])
 
 	flags, paid := slices.Concat(at.flags, at.finish), c.transfers()
@@ -130,9 +135,9 @@ func (c *clerk) testFinished(release string, before, after paymentFile) {
 
 // interrupt runs an old release's `tally pay` through a proxy that stops forwarding transactions, and kills the command
 // once it is blocked. It returns the unconfirmed transactions in hexadecimal.
-func (c *clerk) interrupt(release string, f paymentFile, at interruption) []string {
+func (c *clerk) interrupt(release string, f paymentFile, at interruption, flags ...string) []string {
 	return c.withhold(at, func(gateway string) *exec.Cmd {
-		return c.command(release, f.with(append([]string{gateway}, at.flags...)...))
+		return c.command(release, f.with(slices.Concat([]string{gateway}, at.flags, flags)...))
 	})
 }
 

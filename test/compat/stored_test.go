@@ -38,6 +38,13 @@ var sinceFourth = released.All[3:]
 // consensus key proofs.
 var sinceFifth = released.All[4:]
 
+// sinceEighth lists the releases from 0.8.0, whose clients can pay in a deposit asset.
+var sinceEighth = released.All[7:]
+
+// sinceNinth lists the releases from 0.9.0, which added protocol 5, the marks of kept stores, uploads to the approvals service,
+// the saved mempool, and the records of copies and of lost blocks.
+var sinceNinth = released.All[8:]
+
 // A release's backup verifies, restores to a node that gives the recorded responses, and
 // can be updated incrementally.
 func TestBackupOfAnOldReleaseCanBeRestoredAndUpdated(t *testing.T) {

@@ -72,6 +72,7 @@ func (n *opened) sources(names ...string) (o successor.Options) {
 		o.Sources = append(o.Sources, filepath.Join(n.dir, name))
 	}
 	o.LastBlock = ledger.Height(n.was.Height)
+	o.StrandDeposits = true // the successors have only Bank A, so the deposit asset of Bank B stops converting
 	o.Progress = func(_, _ ledger.Height) {}
 	return o
 }

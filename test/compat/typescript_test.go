@@ -19,7 +19,7 @@ import (
 )
 
 // The current TypeScript client must resume listing deposits from an old release's cursor. It must also honour the
-// idempotency keys that the release's Go and TypeScript clients stored.
+// idempotency keys that the release's Go and TypeScript clients stored, and treat both stores as kept.
 func TestTypeScriptClientAcceptsOldCursorsAndIdempotencyKeys(t *testing.T) {
 	if _, err := exec.LookPath("npm"); err != nil && os.Getenv("CI") != "true" {
 		t.Skip("it needs Node.js 26 and npm")
@@ -32,6 +32,12 @@ func TestTypeScriptClientAcceptsOldCursorsAndIdempotencyKeys(t *testing.T) {
 		n.start()
 		n.resumeDeposits()
 		n.repeatKeyed(func(p homes.KeyedPayment) string { return n.typeScript(p.TypeScriptArguments(time.Hour, patience)...) })
+
+		successor := unpack(t, r, homes.SuccessorNode)
+		successor.start()
+		for _, p := range successor.newKeys() {
+			successor.typeScript(p.TypeScriptArguments(time.Hour, patience)...)
+		}
 	})
 }
 

@@ -117,16 +117,12 @@ func TestProductionRehearsal(t *testing.T) {
 	if !*rehearsalControl {
 		r.step("upgrade every node", r.upgradeNodes)
 		r.step("upgrade the alert rules and the clients", r.upgradeServices)
-		r.step("upgrade the protocol", r.upgradeProtocol)
-		r.step("found two banks", r.foundBanks)
 	}
+	r.step("upgrade the protocol", r.upgradeProtocol)
+	r.step("found two banks", r.foundBanks)
 	r.step("cut off the region of "+r.name(r.cutOff[0]), r.cutOffRegion)
 	r.step("damage the disk of "+r.name(r.damaged), r.damageDisk)
 	r.step("restore "+r.name(r.restored), r.restoreNode)
-	if *rehearsalControl { // the next step uses options that the latest release lacks
-		r.checkPayments()
-		return
-	}
 	r.step("replace "+r.name(r.leaving), r.replaceMember)
 	r.step("run undisturbed", func() { r.runUndisturbed(end) })
 

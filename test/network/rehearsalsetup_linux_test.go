@@ -86,10 +86,10 @@ func (r *rehearsal) configure(who int, edit func(*config.Config)) {
 	r.omitDefaultSettingsOf(who)
 }
 
-// initNode creates a node's home, with additional flags for `tally init`.
-func (r *rehearsal) initNode(who int, flags ...string) {
-	r.run(who, append([]string{"init", "--light", "--name", r.name(who), "--address", r.validators[who].p2p,
-		"--rpc-listen", "0.0.0.0:8545", "--metrics-listen", "0.0.0.0:9464"}, flags...)...)
+// initNode creates a node's home. Every node except the replica serves JSON-RPC to other hosts without API keys.
+func (r *rehearsal) initNode(who int) {
+	r.run(who, "init", "--light", "--name", r.name(who), "--address", r.validators[who].p2p,
+		"--rpc-listen", "0.0.0.0:8545", fmt.Sprint("--rpc-public=", who != officeReplica), "--metrics-listen", "0.0.0.0:9464")
 	r.configure(who, func(c *config.Config) { c.Snapshot.Interval = 2 * time.Minute })
 	write(r.t, r.cardFile(who), r.run(who, "member", "card", "--network-id", lifetimeNetwork))
 }

@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -46,13 +45,9 @@ func (r *rehearsal) upgradeNodes() {
 	delete(r.installed, bankE)
 }
 
-// correctSettings follows the changelog's steps for operators, for settings that the latest release wrote. Only one step
-// applies to this deployment: every node except the replica serves JSON-RPC to other hosts without API keys.
+// correctSettings follows the changelog's steps for operators, for settings that the latest release wrote. No step applies to
+// this deployment, so the check must pass.
 func (r *rehearsal) correctSettings(who int) {
-	if who != officeReplica {
-		r.tallyOn(r.validators[who].host, r.binary(who), nil, exitConfig, "set rpc.public", "config", "check", "--home", string(r.Home(who)))
-		r.configure(who, func(c *config.Config) { c.RPC.Public = true })
-	}
 	r.run(who, "config", "check")
 }
 
@@ -169,7 +164,7 @@ func (r *rehearsal) restoreNode() {
 
 // replaceMember follows "Adding a member" and then "Removing a member" in docs/network/members.md. It restarts no node.
 func (r *rehearsal) replaceMember() {
-	r.initNode(bankE, "--rpc-public")
+	r.initNode(bankE)
 	r.run(bankE, "genesis", "install", "--join", r.genesisFile())
 	r.setPeers(bankE, r.publicNodes()...)
 	dialling := allBut(r.nodes(), bankC)

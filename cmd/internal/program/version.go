@@ -17,7 +17,7 @@ import (
 
 // sourceVersion is the release that these sources are or, with the suffix -dev, the release that they precede.
 // It is in the sources because an archive, a Docker build and a clone without tags have no other record of it.
-const sourceVersion = "v0.9.0"
+const sourceVersion = "v0.10.0-dev"
 
 // pseudoVersion matches the end of the version that Go gives an untagged commit, and captures the commit.
 var pseudoVersion = regexp.MustCompile(`[-.]\d{14}-([0-9a-f]{12}(?:\+dirty)?)$`)

@@ -1,8 +1,11 @@
 package homes
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io"
+	"mime/multipart"
 	"net/http"
 	"net/url"
 	"strings"
@@ -25,6 +28,12 @@ type Drafts struct {
 	HalfSigned   string     // by "alice"
 	PaidForm     url.Values // the form that created Paid
 	Reserved     uint64     // a reserved nonce, above those of the drafts
+
+	// The remaining fields are empty before 0.9.0.
+
+	KeyChange  string // added a key to the account; applied
+	PaidUpload string
+	OpenUpload string // of UploadFile, which pays 128 euros; unsigned
 }
 
 // Browser uses the pages of an approvals service.
@@ -36,11 +45,39 @@ func (b Browser) Visit(path string, form url.Values) (location *url.URL, page st
 	if form != nil {
 		method = http.MethodPost
 	}
-	request, err := http.NewRequest(method, b.Site+path, strings.NewReader(form.Encode()))
+	return b.request(method, path, "application/x-www-form-urlencoded", strings.NewReader(form.Encode()))
+}
+
+// Upload opens a new upload form, and posts a file of Treasury's payments in euros. It returns the draft's page.
+func (b Browser) Upload(file []byte) (draft string, err error) {
+	opened, _, err := b.Visit("/upload", nil)
+	if err != nil {
+		return "", err
+	}
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	part, err := form.CreateFormFile("file", UploadFile)
+	if err != nil {
+		return "", err
+	}
+	_, err = part.Write(file)
+	err = errors.Join(err, form.WriteField("payer", ledgertest.Address(Treasury).String()), form.WriteField("asset", "EUR"), form.Close())
+	if err != nil {
+		return "", err
+	}
+	location, _, err := b.request(http.MethodPost, opened.RequestURI(), form.FormDataContentType(), &body)
+	if err != nil {
+		return "", err
+	}
+	return location.Path, nil
+}
+
+func (b Browser) request(method, path, contentType string, content io.Reader) (location *url.URL, page string, err error) {
+	request, err := http.NewRequest(method, b.Site+path, content)
 	if err != nil {
 		return nil, "", err
 	}
-	request.Header.Set("content-type", "application/x-www-form-urlencoded")
+	request.Header.Set("content-type", contentType)
 	request.Header.Set("authorization", "Bearer "+b.APIKey)
 	response, err := http.DefaultClient.Do(request)
 	if err != nil {
@@ -54,13 +91,18 @@ func (b Browser) Visit(path string, form url.Values) (location *url.URL, page st
 	return response.Request.URL, string(body), err
 }
 
-// Sign adds the signature of a ledgertest key to a draft.
-func (b Browser) Sign(draft, signer string) error {
+// File returns a draft's transaction file.
+func (b Browser) File(draft string) (*txfile.File, error) {
 	_, text, err := b.Visit(draft+"/file", nil)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	file, err := txfile.Parse([]byte(text))
+	return txfile.Parse([]byte(text))
+}
+
+// Sign adds the signature of a ledgertest key to a draft.
+func (b Browser) Sign(draft, signer string) error {
+	file, err := b.File(draft)
 	if err != nil {
 		return err
 	}

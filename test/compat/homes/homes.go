@@ -53,6 +53,34 @@ const (
 	AddressBook     = "book.csv"               // that service's payees
 )
 
+// The additional contents of fixtures since 0.9.0.
+const (
+	Outdated  = "outdated"  // Stopped, after it has found that a backup has later blocks; it lists its backups and archives
+	Abandoned = "abandoned" // Outdated, after its operator has abandoned those blocks
+
+	Mempool        = "mempool"               // a saved mempool, with a payment that is valid in Stopped
+	RestoredCursor = "cursors/restored.json" // the webhook's cursor in a home that was restored from Backup
+	LostCursor     = "cursors/lost.json"     // that of a webhook which had no cursor after that restore
+
+	// DepositFile is like UnfinishedFile, but Customer pays it in DepositA, and Merchant receives DepositB.
+	DepositFile = "payer/deposits.csv"
+	UploadFile  = "upload.csv" // the payment file of Drafts.OpenUpload
+)
+
+// The symbols of two banks' deposit assets, whose reserve asset is EUR, and the ledgertest names of their customers.
+const (
+	DepositA, DepositB = "EURA", "EURB"
+
+	Customer = "kim" // has chosen DepositA; the name is also the directory of its key file
+	Merchant = "leo" // has chosen DepositB
+)
+
+// Sender is the ledgertest name of the account that pays in Recording.TimedOut, and the directory of its key file.
+const Sender = "mia"
+
+// CommittedCents remain in Recording.CommittedHold.
+const CommittedCents = 600
+
 // Payer is the ledgertest name of the account that pays with `tally pay` and `tally transfer --record`.
 const Payer = "hana"
 
@@ -98,6 +126,18 @@ type Recording struct {
 	Deposits json.RawMessage `json:",omitempty"`
 	// Drafts are in Approvals.
 	Drafts *Drafts `json:",omitempty"`
+
+	// The remaining fields are empty before 0.9.0.
+
+	// CommittedHold is Customer's hold for Merchant. It is open in the Stopped home, and the only committed hold.
+	CommittedHold string `json:",omitempty"`
+	// UnfinishedDeposits are the rows that `tally pay` reported for DepositFile.
+	UnfinishedDeposits []Row `json:",omitempty"`
+	// PendingHash identifies the transaction in Mempool.
+	PendingHash string `json:",omitempty"`
+	// TimedOut has the arguments of a command that left an automatic record in .tallystick. Its payment of KeyedCents
+	// never reached the node, and is still valid.
+	TimedOut []string `json:",omitempty"`
 }
 
 // BoundKeyExpiry is the expiry of Recording.BoundKey, in RFC 3339 format.

@@ -44,6 +44,9 @@ type clerk struct {
 // makeDrafts gives each payment another power of two in euros, so that a balance shows which ones were paid.
 func (c clerk) makeDrafts() *homes.Drafts {
 	d := &homes.Drafts{PaidForm: c.form("1", "INV-1")}
+	d.KeyChange = c.addKey()
+	d.PaidUpload = c.approve(c.upload("64.00,UP-1,Invoice 1"), `"outcome":"paid"`)
+	d.OpenUpload = c.upload("128.00,UP-2,Invoice 2")
 	d.Paid = c.approve(c.post("/new", d.PaidForm), `"outcome":"paid"`)
 	d.Cancelled = c.post("/new", c.form("2", "INV-2"))
 	c.post(d.Cancelled+"/withdraw", url.Values{})
@@ -56,6 +59,26 @@ func (c clerk) makeDrafts() *homes.Drafts {
 	d.Withdrawn = c.approve(c.post("/new", c.form("16", dropped)), `"sent":true`)
 	c.post(d.Withdrawn+"/withdraw", url.Values{})
 	return d
+}
+
+// addKey adds a fourth key to the account, whose threshold stays 2.
+func (c clerk) addKey() string {
+	location, _, err := c.Visit("/keys", nil)
+	must(err)
+	form := url.Values{"threshold": {"2"}}
+	for i, name := range []string{"alice", "carol", "erin", "gina"} {
+		form.Set(fmt.Sprint("key", i+1), c.address(name))
+	}
+	return c.approve(c.post(location.RequestURI(), form), `"outcome":"paid"`)
+}
+
+// upload replaces homes.UploadFile with one payment to bob, and uploads it.
+func (c clerk) upload(row string) string {
+	file := []byte("to,amount,reference,description\n" + c.address("bob") + "," + row + "\n")
+	must(os.WriteFile(c.output(homes.UploadFile), file, 0o600))
+	draft, err := c.Upload(file)
+	must(err)
+	return draft
 }
 
 // cancelTooLate drafts the cancellation of a signed payment, sends that payment directly to the node, and returns the

@@ -48,8 +48,7 @@ func (m *maker) recordKeys() {
 func (m *maker) newPayer(name string) {
 	m.send("Bank A", "admitAccount", object{"account": m.address(name)})
 	m.send("Bank A", "issue", object{"asset": m.assets["EUR"], "to": m.address(name), "amount": "100000"})
-	m.write("secret.txt", fmt.Sprintf("%x\n", m.keys[name].Bytes()))
-	m.tally("key", "import", "--light", "--keys", m.output(name), "secret.txt")
+	m.saveKey(name, name)
 }
 
 // captureWithKey runs a command that cannot build its transaction a second time, because the hold no longer exists.

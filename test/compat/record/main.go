@@ -93,6 +93,9 @@ func (m *maker) recordData() (err error) {
 	m.useRemoteSigner()
 	m.saveHome(homes.SignerNode)
 
+	m.recordLostBlocks()
+	m.recordMempool()
+	m.recordCursors()
 	m.recordSuccessor()
 	return homes.Pack(m.release.Testdata(homes.File), m.output(""), m.recording)
 }

@@ -85,14 +85,18 @@ func (m *maker) command(arguments ...string) *exec.Cmd {
 
 // tally runs a command and returns its standard output.
 func (m *maker) tally(arguments ...string) string {
-	cmd := m.command(arguments...)
+	return string(mustExit(0, m.command(arguments...)))
+}
+
+// mustExit runs a command and returns its standard output. It panics unless the command has the given exit code.
+func mustExit(code int, cmd *exec.Cmd) []byte {
 	var problems bytes.Buffer
 	cmd.Stderr = &problems
 	out, err := cmd.Output()
-	if err != nil {
-		panic(fmt.Errorf("tally %v: %w\n%s", arguments, err, &problems))
+	if cmd.ProcessState.ExitCode() != code {
+		panic(fmt.Errorf("%s: got %v, want exit code %d\n%s%s", cmd, err, code, out, &problems))
 	}
-	return string(out)
+	return out
 }
 
 // write writes a file in the maker's directory.
@@ -124,10 +128,7 @@ func (m *maker) found() {
 		m.keys[bank] = key
 	}
 	m.write("start.json", `{"params": {"keyRotationCooldown": 60}}`)
-	if strings.Contains(m.tally("genesis", "create", "--help"), "--protocol") { // 0.1.0 and 0.2.0 lack the flag
-		create = append(create, "--protocol", "1") // the recording includes the upgrade to the release's newest version
-	}
-	m.tally(create...)
+	m.tally(append(create, "--protocol", "1")...) // the recording includes the upgrade to the release's newest version
 	m.tally("genesis", "install", "--home", "bank-a", "genesis.json")
 	m.configureNode()
 	m.recording.APIKey = m.apiKey
@@ -147,9 +148,7 @@ func (m *maker) newAPIKey(name, scopes string, flags ...string) string {
 func (m *maker) configureNode() {
 	m.apiKey = m.newAPIKey("all", "read,submit,admin")
 	m.write(m.homeName+"/erp.secret", "a secret that nobody needs to keep\n")
-	m.write(m.homeName+"/webhooks.toml",
-		fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\nfrom = 0\n",
-			local(webhookPort)))
+	m.writeWebhook("from = 0\n")
 	m.configure(map[string]string{
 		"p2p.peers": `[]`, "p2p.listen": `"` + local(p2pPort) + `"`, "rpc.listen": `"` + local(rpcPort) + `"`, "rpc.keys_file": `"apikeys.toml"`,
 		"metrics.listen": `"` + local(metricsPort) + `"`, "explorer.listen": `"` + local(explorerPort) + `"`,
@@ -158,6 +157,15 @@ func (m *maker) configureNode() {
 		"state.cache_bytes":            `16777216`,
 	})
 }
+
+// writeWebhook writes the node's webhooks file. more has further lines for its only webhook.
+func (m *maker) writeWebhook(more string) {
+	m.write(m.homeName+"/webhooks.toml",
+		fmt.Sprintf("[[webhook]]\nname = \"erp\"\nurl = \"http://%s/\"\nsecret_file = \"erp.secret\"\n%s", local(webhookPort), more))
+}
+
+// cursorFile has the cursor of the node's webhook.
+func (m *maker) cursorFile() string { return filepath.Join(m.home(), "data/webhooks/erp.json") }
 
 // admin returns the address of a home's admin key.
 func (m *maker) admin(home string) string {
@@ -191,8 +199,8 @@ func (m *maker) configure(settings map[string]string) {
 	must(os.WriteFile(file, []byte(strings.Join(out, "\n")), 0o600))
 }
 
-// start starts the node and waits until it is ready.
-func (m *maker) start() {
+// launch starts the node's process.
+func (m *maker) launch() {
 	log, err := os.OpenFile(filepath.Join(m.dir, "node.log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	must(err)
 	defer log.Close()
@@ -201,6 +209,11 @@ func (m *maker) start() {
 	m.node.Stdout = log
 	m.node.Stderr = log
 	must(m.node.Start())
+}
+
+// start starts the node and waits until it is ready.
+func (m *maker) start() {
+	m.launch()
 	until("the node is ready", func() bool {
 		answer, err := m.try("ledger_status")
 		return err == nil && strings.Contains(string(answer), `"catchingUp":false`)

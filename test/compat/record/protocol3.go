@@ -11,13 +11,13 @@ import (
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
-// grant grants an allowance. Unless terms says otherwise, the allowance permits any payee and lasts a year.
+// grant grants an allowance. Unless terms says otherwise, the allowance is in euros, permits any payee and lasts a year.
 func (m *maker) grant(owner, spender, purpose, amount string, terms object) {
 	terms["spender"] = m.address(spender)
 	terms["purpose"] = purpose
 	terms["amount"] = amount
 	terms["anyPayee"] = terms["payees"] == nil
-	if purpose != "admit" {
+	if purpose != "admit" && terms["asset"] == nil {
 		terms["asset"] = m.assets["EUR"]
 	}
 	if terms["expiry"] == nil {

@@ -39,7 +39,7 @@ func (m *maker) deliveredAll() bool {
 	}
 	last := delivered.Notices[len(delivered.Notices)-1].Receipt
 	var stored struct{ Cursor map[string]any }
-	data, err := os.ReadFile(filepath.Join(m.home(), "data/webhooks/erp.json"))
+	data, err := os.ReadFile(m.cursorFile())
 	return err == nil && json.Unmarshal(data, &stored) == nil && reflect.DeepEqual(stored.Cursor, delivered.Cursor) &&
 		last != nil && last.Hash == m.sent[len(m.sent)-1]
 }
@@ -50,9 +50,7 @@ func (m *maker) writeFiles(dir string) {
 	must(os.RemoveAll(dir))
 	must(os.MkdirAll(dir, 0o755))
 	for name, file := range map[string]string{"card.json": "bank-b.json", "genesis.json": "genesis.json", "key-proof.json": "key-proof.json"} {
-		data, err := os.ReadFile(filepath.Join(m.dir, file))
-		must(err)
-		must(os.WriteFile(filepath.Join(dir, name), data, 0o644))
+		copyFile(filepath.Join(m.dir, file), filepath.Join(dir, name))
 	}
 	m.write("secret.txt", fmt.Sprintf("%x\n", m.keys["alice"].Bytes()))
 	m.tally("key", "import", "--light", "--keys", "people", "secret.txt")
@@ -67,16 +65,17 @@ func (m *maker) writeFiles(dir string) {
 	// The last transaction follows two validator set changes, so its proof must include both.
 	m.tally("receipt", "proof", m.sent[len(m.sent)-1], "--full", "--rpc", "http://"+local(rpcPort), "--out", "full-receipt.json")
 	for _, name := range []string{"tx.json", "receipt.json", "full-receipt.json"} {
-		data, err := os.ReadFile(filepath.Join(m.dir, name))
-		must(err)
-		must(os.WriteFile(filepath.Join(dir, name), data, 0o644))
+		copyFile(filepath.Join(m.dir, name), filepath.Join(dir, name))
 	}
 	must(os.CopyFS(filepath.Join(dir, "keys"), os.DirFS(filepath.Join(m.dir, "people"))))
 }
 
 // get returns an explorer response. It retries if it is rate limited.
-func get(path string) ([]byte, error) {
-	response, err := http.Get("http://" + local(explorerPort) + path)
+func (m *maker) get(path string) ([]byte, error) {
+	request, err := http.NewRequest(http.MethodGet, "http://"+local(explorerPort)+path, nil)
+	must(err)
+	request.Header.Set("authorization", "Bearer "+m.apiKey)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +83,7 @@ func get(path string) ([]byte, error) {
 	data, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode == http.StatusTooManyRequests {
 		time.Sleep(time.Second)
-		return get(path)
+		return m.get(path)
 	}
 	if err == nil && response.StatusCode != http.StatusOK {
 		err = fmt.Errorf("%s: %s %s", path, response.Status, data)
@@ -114,7 +113,7 @@ func (r recorder) ask(newest bool, method string, params ...any) {
 
 func (r recorder) read(newest bool, format string, parts ...any) {
 	path := "/api/v1" + fmt.Sprintf(format, parts...)
-	answer, err := get(path)
+	answer, err := r.get(path)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "skipped:", err)
 		return
@@ -209,7 +208,7 @@ func (r recorder) state() {
 		address := r.address(name)
 		for _, method := range []string{
 			"ledger_getAccount", "ledger_getAccountInfo", "ledger_listBalances", "ledger_getAuthority",
-			"ledger_getMember", "ledger_getHistory",
+			"ledger_getMember", "ledger_getHistory", "ledger_listDepositChoices",
 		} {
 			r.ask(true, method, address)
 		}
@@ -222,6 +221,7 @@ func (r recorder) state() {
 	for symbol, asset := range r.assets {
 		r.ask(true, "ledger_getAsset", symbol)
 		r.ask(true, "ledger_getMetadata", asset)
+		r.ask(true, "ledger_getDeposit", asset)
 		r.ask(true, "ledger_getHistory", map[string]string{"asset": symbol})
 	}
 	for _, hold := range r.holds {
@@ -255,6 +255,7 @@ func (r recorder) tagIndex() {
 	for name := range r.keys {
 		r.ask(true, "ledger_listDebits", r.address(name), r.assets["EUR"])
 	}
+	r.ask(true, "ledger_listDebits", r.address(homes.Customer), r.assets[homes.DepositB]) // also selects the other bank's asset
 }
 
 func (r recorder) explorer() {
@@ -270,6 +271,12 @@ func (r recorder) explorer() {
 		for _, part := range []string{"", "/history", "/balances", "/transactions", "/holds", "/statement?asset=EUR&from=2026-01-01"} {
 			r.read(true, "/accounts/%s%s", r.address(name), part)
 		}
+	}
+	for name, symbol := range map[string]string{homes.Customer: homes.DepositA, homes.Merchant: homes.DepositB, issuerA: "EUR"} {
+		r.read(true, "/accounts/%s/statement?asset=%s&from=2026-01-01", r.address(name), symbol)
+	}
+	for _, symbol := range []string{homes.DepositA, homes.DepositB} {
+		r.read(true, "/assets/%s/reconciliation?from=2026-01-01", symbol)
 	}
 	for symbol := range r.assets {
 		for _, part := range []string{"", "/events", "/movements", "/holders", "/supply"} {

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -15,12 +16,15 @@ import (
 // output returns a path in the directory that is packed at the end.
 func (m *maker) output(name string) string { return filepath.Join(m.dir, "output", name) }
 
-// saveHome copies the node's home to the output directory.
+// copyRecords are the files in which a home records its backups and archives.
+var copyRecords = []string{"archives.json", "backups.json", "last-copy.json"}
+
+// saveHome copies the node's home to the output directory. It omits copyRecords, which have absolute paths on this machine.
 func (m *maker) saveHome(name string) {
 	_ = os.Remove(control.SocketFile(nodehome.Dir(m.home()).DataDir())) // left by a killed node; os.CopyFS rejects it
 	must(os.CopyFS(m.output(name), os.DirFS(m.home())))
-	for _, list := range []string{"archives.json", "backups.json", "last-copy.json"} { // they have absolute paths on this machine
-		must(os.RemoveAll(filepath.Join(m.output(name), list)))
+	for _, file := range copyRecords {
+		must(os.RemoveAll(filepath.Join(m.output(name), file)))
 	}
 }
 
@@ -59,25 +63,30 @@ func (m *maker) useRemoteSigner() {
 	home := m.output(homes.Signer)
 	var ids struct{ Invitation, Checksum, SignerID, ConsensusKey string }
 	must(json.Unmarshal([]byte(m.tally("signer", "invite", "--home", home, "--json")), &ids))
-	send := []string{"signer", "send", "--home", m.home(), "--to", ids.Invitation}
-	if ids.Checksum != "" { // early releases have none
-		send = append(send, "--checksum", ids.Checksum)
-	}
-	m.write("moved.json", m.tally(send...))
+	m.write("moved.json", m.tally("signer", "send", "--home", m.home(), "--to", ids.Invitation, "--checksum", ids.Checksum))
 	must(json.Unmarshal([]byte(m.tally("signer", "receive", "--home", home, "--json", "moved.json")), &ids))
 	m.configure(map[string]string{
 		"signer.listen": strconv.Quote(local(signerPort)), "signer.key": strconv.Quote(ids.ConsensusKey), "signer.id": strconv.Quote(ids.SignerID),
 	})
 
-	signer := m.command("signer", "start", "--home", home, "--network", m.networkID(), "--node", m.nodeID+"@"+local(signerPort))
-	signer.Stderr = os.Stderr
-	must(signer.Start())
+	signer := m.startSigner(home)
 	defer signer.Process.Kill()
 	m.start()
 	m.pay("with a remote signer")
 	m.waitIdle()
 	m.stop(os.Interrupt)
 	m.recordLock()
+	stopSigner(signer)
+}
+
+func (m *maker) startSigner(home string) *exec.Cmd {
+	signer := m.command("signer", "start", "--home", home, "--network", m.networkID(), "--node", m.nodeID+"@"+local(signerPort))
+	signer.Stderr = os.Stderr
+	must(signer.Start())
+	return signer
+}
+
+func stopSigner(signer *exec.Cmd) {
 	must(signer.Process.Signal(os.Interrupt))
 	must(signer.Wait())
 }
@@ -97,7 +106,12 @@ func (m *maker) recordLock() {
 	})
 	m.stop(os.Interrupt)
 	m.configure(map[string]string{"consensus.timeout_propose": `"1s"`})
-	record, err := os.ReadFile(file)
+	copyFile(file, m.release.Testdata("homes/lock-record.json"))
+}
+
+func copyFile(from, to string) {
+	data, err := os.ReadFile(from)
 	must(err)
-	must(os.WriteFile(m.release.Testdata("homes/lock-record.json"), record, 0o644))
+	must(os.MkdirAll(filepath.Dir(to), 0o700))
+	must(os.WriteFile(to, data, 0o644))
 }

@@ -21,7 +21,10 @@ import (
 )
 
 // people lists the names of the customer accounts, which have well-known test keys.
-var people = []string{"alice", "bob", "carol", "dave", "erin", "frank", "gina", homes.Payer, goPayer, typeScriptPayer}
+var people = []string{
+	"alice", "bob", "carol", "dave", "erin", "frank", "gina", homes.Payer, goPayer, typeScriptPayer,
+	homes.Sender, homes.Customer, homes.Merchant, issuerA, issuerB,
+}
 
 type object = map[string]any
 
@@ -86,7 +89,7 @@ func (m *maker) compete(code uint32, sender, operation string, payload func() an
 // sign returns a signed transaction in the form that ledger_sendTransaction accepts.
 func (m *maker) sign(sender, operation string, payload any, others ...string) object {
 	tx := object{"sender": m.address(sender), "nonce": m.nonces[sender], operation: payload}
-	if len(others) > 0 {
+	if len(others) > 0 || operation == "chooseDeposit" {
 		tx["validUntil"] = time.Now().Add(24 * time.Hour).Unix()
 	}
 	if operation == "transfer" {
@@ -183,11 +186,17 @@ func (m *maker) newHold(amount uint64, expiry int64, arbiter string) string {
 
 // create creates an asset.
 func (m *maker) create(issuer, symbol, name string, flags int) {
-	for _, event := range m.send(issuer, "createAsset", object{"symbol": symbol, "name": name, "decimals": 3, "cap": "1000000000", "flags": flags}).Events {
+	m.assets[symbol] = assetOf(m.send(issuer, "createAsset", object{"symbol": symbol, "name": name, "decimals": 3, "cap": "1000000000", "flags": flags}))
+}
+
+// assetOf returns the address of the asset that a transaction created.
+func assetOf(r receipt) string {
+	for _, event := range r.Events {
 		if event.Type == "assetCreated" {
-			m.assets[symbol] = event.Asset
+			return event.Asset
 		}
 	}
+	panic("no asset was created")
 }
 
 // propose submits a proposal and returns its number.
@@ -235,6 +244,7 @@ func (m *maker) exercise() {
 	m.upgrade()
 	m.holdsAndSettlements()
 	m.allowances()
+	m.deposits()
 	m.recoveries()
 	m.governance(resolution)
 
@@ -432,7 +442,7 @@ func (m *maker) waitIdle() {
 		}
 		m.call(&newest, "ledger_getBlock", "latest")
 		var explorer struct{ Height uint64 }
-		if page, err := get("/api/v1/status"); err == nil {
+		if page, err := m.get("/api/v1/status"); err == nil {
 			must(json.Unmarshal(page, &explorer))
 		}
 		return len(newest.Transactions) == 0 && explorer.Height == newest.Height && m.deliveredAll()

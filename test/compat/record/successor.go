@@ -4,7 +4,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/tallystick/tallystick/test/compat/homes"
@@ -21,15 +20,9 @@ func (m *maker) recordSuccessor() {
 	m.homeName = homes.SuccessorNode
 	m.tally("init", "--home", m.homeName, "--name", banks[0], "--light", "--address", local(p2pPort))
 	m.write("successor-card.json", m.tally("member", "card", "--home", m.homeName, "--network-id", id, "--admin", admin[0]))
-	export := []string{"genesis", "export", "--network-id", id, "--time", time.Now().UTC().Format(time.RFC3339),
-		"--from", "predecessor", "--output", "successor", "successor-card.json"}
-	if strings.Contains(m.tally("genesis", "export", "--help"), "--abandon-member") { // 0.3.0 lacks the flag
-		export = append(export, "--abandon-member", m.address("Bank D"))
-	}
-	if strings.Contains(m.tally("genesis", "export", "--help"), "--last-block") {
-		export = append(export, "--last-block", strconv.FormatUint(m.recording.Height, 10))
-	}
-	m.tally(export...)
+	m.tally("genesis", "export", "--network-id", id, "--time", time.Now().UTC().Format(time.RFC3339), "--from", "predecessor",
+		"--last-block", strconv.FormatUint(m.recording.Height, 10), "--abandon-member", m.address("Bank D"), "--accept", "strandedDeposits",
+		"--output", "successor", "successor-card.json")
 	// The export's report is not saved, because it contains the absolute path of its source.
 	must(os.Remove(filepath.Join(m.dir, "successor", "report.json")))
 	must(os.CopyFS(filepath.Dir(m.output(homes.SuccessorGenesis)), os.DirFS(filepath.Join(m.dir, "successor"))))

@@ -33,6 +33,7 @@ var All = []Release{
 	{"0.6.0", "473e5ec2436dde9b9872ba0604ad9b1a51ebebd1", 4},
 	{"0.7.0", "f7472b68e1c3af4c802fa3db0dc2df8e49485755", 4},
 	{"0.8.0", "24ee79bb40d759210002bafe64f1ef6a05a40af3", 4},
+	{"0.9.0", "ff4cd15354402925cfda52ee49a848db2c5036c2", 5},
 }
 
 // Latest returns the newest release.

@@ -43,12 +43,9 @@ type allowance struct {
 
 // allowed lists the intended changes. A change to an interface needs an upgrade step in the changelog. An entry that matches no
 // change fails the test, so recording a release ends the entries for interfaces.
-var allowed = append([]allowance{
-	{GoPackages, "ledger.Warmer: removed", "the ledger never called it, so it misled those who implemented it"},
-	{Commands, `tally devnet --protocol: the default changed from "0" to "latest"`, "a new devnet has the features that the manual describes"},
-	{Commands, `tally genesis create --protocol: the default changed from "0" to "latest"`, "protocol 1 lacks the growth limit, key recovery and the block time fix"},
+var allowed = []allowance{
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
-}, protocol5()...)
+}
 
 // Check fails for each change that is not allowed, and for each unused allowance in the area.
 func Check(t testing.TB, area Area, changes []string) {
