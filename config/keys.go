@@ -93,8 +93,8 @@ func (c *Config) settings() []setting {
 			"Programs and wallet extensions do not need to be listed.", originForm, &c.RPC.AllowedOrigins, maxOrigins, originKey)),
 		live(file("rpc.keys_file", "The API key file (tally apikey new). If set, every call requires one of its keys.\n"+
 			"The path is absolute or relative to the home directory.", &c.RPC.KeysFile)),
-		commented(boolean("rpc.public", "Whether JSON-RPC may listen on an address other than loopback without rpc.keys_file.\n"+
-			"Everyone who can reach the address can then read the whole ledger.", &c.RPC.Public)),
+		boolean("rpc.public", "Whether JSON-RPC may listen on an address other than loopback without rpc.keys_file.\n"+
+			"Everyone who can reach the address can then read the whole ledger.", &c.RPC.Public),
 		live(whole("rpc.rate", 0, "The rate limit in calls per second per IP address (per /64 for IPv6). 0 means no limit.\n"+
 			"An API key with its own rate uses that rate instead. Keys with the admin scope are exempt.", "",
 			&c.RPC.Rate, 0, maxRate)),
@@ -117,10 +117,10 @@ func (c *Config) settings() []setting {
 			"an empty string or "+BasePathForm, &c.Explorer.BasePath, basePath.MatchString),
 		live(file("explorer.keys_file", "The API key file. The pages and the API require one of its keys. If empty, rpc.keys_file applies,\n"+
 			"unless explorer.public is true. The path is absolute or relative to the home directory.", &c.Explorer.KeysFile)),
-		commented(boolean("explorer.public", "Whether the explorer is open to everyone who can reach it, if explorer.keys_file is empty.\n"+
-			"It then ignores rpc.keys_file, and may listen on an address other than loopback.", &c.Explorer.Public)),
-		commented(list("explorer.allowed_origins", "The web origins whose scripts may read the REST API (CORS), such as \"https://app.example\", or \"*\"\n"+
-			"for all.", originForm, &c.Explorer.AllowedOrigins, maxOrigins, originKey)),
+		boolean("explorer.public", "Whether the explorer is open to everyone who can reach it, if explorer.keys_file is empty.\n"+
+			"It then ignores rpc.keys_file, and may listen on an address other than loopback.", &c.Explorer.Public),
+		list("explorer.allowed_origins", "The web origins whose scripts may read the REST API (CORS), such as \"https://app.example\", or \"*\"\n"+
+			"for all.", originForm, &c.Explorer.AllowedOrigins, maxOrigins, originKey),
 		file("explorer.address_book", "A CSV file with the columns address, name and optionally iban. Pages and exports show its names\n"+
 			"to explorer.address_book_viewers, and a customer's statements show the customer's own name.\n"+
 			"The path is absolute or relative to the home directory. The explorer reloads the file when it changes.",

@@ -31,14 +31,6 @@ type setting struct {
 	check func() error
 	// live reports whether a running node can reload the setting.
 	live bool
-	// commented reports whether Write turns the setting into a comment if it has its default value.
-	commented bool
-}
-
-// commented marks a setting that an earlier release rejects, so that a file which does not use it survives a downgrade.
-func commented(s setting) setting {
-	s.commented = true
-	return s
 }
 
 // live marks a setting as reloadable and says so in the setting's description.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"maps"
-	"strings"
 	"testing"
 )
 
@@ -47,11 +46,5 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 		if !maps.Equal(got, want) {
 			t.Errorf("%s\ngot %v, want %v", text, got, want)
 		}
-	}
-}
-
-func TestWriteOmitsUnsetSettingsThatEarlierReleasesReject(t *testing.T) {
-	if text := string(render(Default())); strings.Contains(text, "\npublic") || strings.Count(text, "\nallowed_origins") != 1 {
-		t.Errorf("the default file sets a new setting:\n%s", text)
 	}
 }

@@ -59,9 +59,6 @@ func render(c Config) []byte {
 			if s.name != joined(section.name, key) {
 				continue
 			}
-			if s.commented && s.render() == defaults[i].render() {
-				key = "# " + key
-			}
 			fmt.Fprintf(&b, "\n# %s\n# Allowed: %s. Default: %s.\n%s = %s\n",
 				strings.ReplaceAll(s.doc, "\n", "\n# "), s.form, defaults[i].render(), key, s.render())
 		}

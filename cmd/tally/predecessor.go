@@ -41,9 +41,9 @@ func earlierOutcome(ctx context.Context, node *client.Client, t *txfile.File) *w
 }
 
 // unknownReference returns the failure for a reference search that has covered all of a successor's blocks. It returns
-// other errors unchanged, including that of a pruned node. A 0.8.0 node shows the difference only by its hint.
+// other errors unchanged, including that of a pruned node.
 func unknownReference(err error) error {
-	if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" && (e.OnlyPredecessor || e.Hint == wire.PredecessorHint) {
+	if e, is := errors.AsType[*client.Error](err); is && e.Name == "notKept" && e.OnlyPredecessor {
 		return mayBePaidEarlier(fmt.Errorf("the search is incomplete: %s", e.Message))
 	}
 	return err

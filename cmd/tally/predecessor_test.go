@@ -55,14 +55,9 @@ func TestSendingATransactionOfAPreviousNetworkReportsAnUnknownOutcome(t *testing
 func TestNotFoundHintMentionsThePreviousNetworkUnlessTheNodeIsPruned(t *testing.T) {
 	for from, want := range map[ledger.Height]string{1: wire.PredecessorHint, 50: commandHints["notKept"]} {
 		sent, _ := errors.AsType[*jsonrpc.Error](&native.NotKeptError{From: from, Predecessor: &ledger.Predecessor{}})
-		for signal, e := range map[string]*client.Error{
-			"the field":               {Code: sent.Code, Name: sent.Data.Name, OnlyPredecessor: sent.Data.OnlyPredecessor},
-			"the hint, as with 0.8.0": {Code: sent.Code, Name: sent.Data.Name, Hint: sent.Data.Hint},
-		} {
-			f := asFailure(fromClient(unknownReference(e)))
-			if f.hint != want || (f.name == client.NamePredecessor) != (from == 1) {
-				t.Errorf("blocks from %d, with only %s: error %s, hint %q", from, signal, f.name, f.hint)
-			}
+		f := asFailure(fromClient(unknownReference(&client.Error{Code: sent.Code, Name: sent.Data.Name, OnlyPredecessor: sent.Data.OnlyPredecessor})))
+		if f.hint != want || (f.name == client.NamePredecessor) != (from == 1) {
+			t.Errorf("blocks from %d: error %s, hint %q", from, f.name, f.hint)
 		}
 	}
 }

@@ -25,7 +25,7 @@ type Request struct {
 	Command    string `json:"command"`
 	Dir        string `json:"dir,omitempty"`        // Archive: an absolute path
 	ExtendOnly bool   `json:"extendOnly,omitempty"` // Archive: the archive must exist
-	// Seen is Dir or its nearest parent, as the client sees it. Releases up to 0.8.0 omit it.
+	// Seen is Dir or its nearest parent, as the client sees it. Archive requires it.
 	Seen SeenDir `json:"seen,omitzero"`
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 )
 
-// A running node of release 0.8.0 sends these in its handshake.
+// A running node of release 0.9.0 sends these in its handshake.
 const (
 	releasedChannels     = "\x40\x20\x21\x22\x23\x30\x38\x60\x61\x74\x73\x71\x70\x72"
-	releasedAnnouncement = `{"version":"0.8.0","protocols":[1,2,3,4],"anyRound":true,"genesis":"ab"}`
+	releasedAnnouncement = `{"version":"0.9.0","protocols":[1,2,3,4,5],"anyRound":true,"genesis":"ab"}`
 )
 
 // handshake is a peer that has just connected.

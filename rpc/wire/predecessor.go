@@ -7,8 +7,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// PredecessorHint is the advice for a payment that only a predecessor network can have made. The commands of 0.8.0 compare
-// this text, and would report such a payment as not found if it changed.
+// PredecessorHint is the advice for a payment that only a predecessor network can have made.
 const PredecessorHint = "do not pay again until you have checked the predecessor's records: see docs/PAYMENTS.md#successor-networks"
 
 // EarlierNetworks returns the networks before a successor, oldest first. It returns nil if p is nil, and omits invalid

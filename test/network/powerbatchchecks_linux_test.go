@@ -29,6 +29,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archive"
 	"github.com/tallystick/tallystick/node/storage/datadir"
+	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/snapshot"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/tools/doctor"
@@ -109,7 +110,10 @@ func (c *catchUp) requestCopies() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	client := control.Client{DataDir: c.Home(c.node).DataDir(), Timeout: stallTimeout}
 	client.Progress, client.Notify = func(string) {}, func(string) {}
-	requests := []control.Request{{Command: control.Snapshot}, {Command: control.Archive, Dir: c.archives[0], ExtendOnly: true}}
+	requests := []control.Request{
+		{Command: control.Snapshot},
+		{Command: control.Archive, Dir: c.archives[0], ExtendOnly: true, Seen: control.SeenDir(disk.Identify(c.archives[0]))},
+	}
 	var running sync.WaitGroup
 	for _, request := range requests[:1+c.random.IntN(2)] {
 		running.Go(func() {

@@ -54,10 +54,10 @@ func TestUnknownCauseIsAFailureWithoutAdviceThatCouldForkTheChain(t *testing.T) 
 		unknown bool
 		cause   func(*evidence)
 	}{
-		"a known cause":           {false, func(e *evidence) { e.report(stalled) }},
-		"no names, as from 0.8.0": {true, func(e *evidence) { e.status.Reason = lost }},
-		"no names, while behind":  {true, func(e *evidence) { e.status.Reason, e.status.CatchingUp = lost, true }},
-		"a later release's name":  {true, func(e *evidence) { e.report(stalled, wire.Cause{Name: "other", Message: lost}) }},
+		"a known cause":          {false, func(e *evidence) { e.report(stalled) }},
+		"no names":               {true, func(e *evidence) { e.status.Reason = lost }},
+		"no names, while behind": {true, func(e *evidence) { e.status.Reason, e.status.CatchingUp = lost, true }},
+		"a later release's name": {true, func(e *evidence) { e.report(stalled, wire.Cause{Name: "other", Message: lost}) }},
 	} {
 		e := pausedInLongHalt(t)
 		c.cause(e)

@@ -59,9 +59,8 @@ func (d Describer) bank(asset crypto.Address) string {
 
 // choiceWarning says which bank a choice selects, and what it changes.
 func (d Describer) choiceWarning(sender, asset crypto.Address) string {
-	const feeds = "feeds       deposit feeds from release 0.8.0 skip converted payments: upgrade any that watches this account first\n"
 	if !d.IsDeposit(asset) || d.findDeposit(asset) == nil {
-		return "bank        unknown: check which member the asset belongs to with `tally asset show`\n" + feeds
+		return "bank        unknown: check which member the asset belongs to with `tally asset show`\n"
 	}
 	choice := wire.DepositChoice{ReserveAsset: d.findDeposit(asset).ReserveAsset, Asset: asset}
 	text := "bank        " + d.Choice(choice) + "\n"
@@ -75,7 +74,7 @@ func (d Describer) choiceWarning(sender, asset crypto.Address) string {
 				d.asset(old.Asset), d.bank(old.Asset))
 		}
 	}
-	return text + feeds
+	return text
 }
 
 // depositNotes returns the lines of a statement that explain choosing or paying a deposit asset.

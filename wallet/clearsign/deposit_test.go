@@ -31,7 +31,7 @@ func TestRecoveryShowsTheChoicesThatItKeeps(t *testing.T) {
 
 func TestOfflineSignerOfAChoiceIsToldThatTheBankIsUnknown(t *testing.T) {
 	got := Offline.depositNotes(&ledger.Body{Op: &ledger.ChooseDeposit{Asset: gold}})
-	if !strings.Contains(got, "bank        unknown") || !strings.Contains(got, "0.8.0 skip converted payments") {
+	if !strings.Contains(got, "bank        unknown") {
 		t.Error(got)
 	}
 }

@@ -140,25 +140,6 @@ func TestValidatorBehindSentriesIsAbsentOnlyWhileItIsDown(t *testing.T) {
 	}
 }
 
-// Release 0.8.0 reports the zero address while it or another node is connected to `tally join`.
-func TestZeroAddressInAReportIsAcceptedAndIgnored(t *testing.T) {
-	n := newNetwork(4, 0, mesh(3)...)
-	n.run(settle)
-	from := n.ends[[2]int{0, 1}]
-	sent := report{{}: 1, address(0): 1, address(1): 0, address(2): 1}
-	n.nodes[0].Receive(p2p.Envelope{Src: from, Message: &gogotypes.BytesValue{Value: sent.encode()}})
-	n.run(settle)
-	if own, _ := n.nodes[0].merge(n.locals[0]); len(own) != 3 || !n.nodes[0].Absent(address(3)) {
-		t.Errorf("the report is %v, and validator 3 is absent: %t", own, n.nodes[0].Absent(address(3)))
-	}
-	if got := n.nodes[0].ValidatorOf(from.ID()); Address(got) != address(1) {
-		t.Errorf("the peer's validator is %x", got)
-	}
-	if n.meshed(0, 1) {
-		t.Error("gossip stops, although the peer does not consider itself meshed")
-	}
-}
-
 func TestOfflineValidatorStaysAbsentWhenAnotherPeerConnects(t *testing.T) {
 	n := newNetwork(4, 1, mesh(3)...)
 	n.run(settle)

@@ -212,7 +212,7 @@ func (s finalBlocks) LoadBlockCommit(height int64) *types.Commit {
 func Handler(home nodehome.Dir, chain chaindb.Chain, log *slog.Logger) control.Handler {
 	var busy sync.Mutex
 	return func(ctx context.Context, request control.Request, report control.Reporter) (string, error) {
-		if seen := disk.Identity(request.Seen); seen.Path != "" && disk.Identify(seen.Path) != seen {
+		if seen := disk.Identity(request.Seen); disk.Identify(seen.Path) != seen {
 			return "", fmt.Errorf("the running node writes the archive itself, but does not see the same directory as this command at %s: "+
 				"mount the archive's directory at that path in the node's container, allow it in the node's systemd unit, or stop the node first", seen.Path)
 		}
