@@ -6,7 +6,9 @@ import { test } from "node:test";
 import { exportedTypes } from "../scripts/exported-types.mjs";
 
 // Recorded lines that are deliberately no longer true, each with the reason.
-const allowed = new Map([]);
+const allowed = new Map([
+  ["rpc.Methods.ledger_listDebits.params requires 2", "the asset is now optional, so every earlier call still compiles"],
+]);
 
 const lost = (before, now) => before.filter((fact) => !now.includes(fact) && !allowed.has(fact));
 
