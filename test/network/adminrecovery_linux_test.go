@@ -195,7 +195,7 @@ func (d *recoveryDrill) runUntil(end time.Time) {
 	for at := d.clock.now(); at.Before(end); {
 		at = at.Add(min(clockStep, end.Sub(at)))
 		d.clock.advanceTo(at)
-		d.waitBlockTime(at)
+		d.waitBlockTime(at, &d.nonce)
 	}
 }
 
@@ -206,21 +206,8 @@ func (d *recoveryDrill) haltFor(length time.Duration) {
 	end := d.clock.now().Add(length)
 	d.clock.advanceTo(end)
 	d.Start(lost, d.clock.variable())
-	d.waitBlockTime(end)
+	d.waitBlockTime(end, &d.nonce)
 	d.WaitCaughtUp(0, lost)
-}
-
-// waitBlockTime waits for a block with at least the given time. It sends payments, because an idle chain
-// produces blocks slowly.
-func (d *recoveryDrill) waitBlockTime(at time.Time) {
-	d.t.Helper()
-	d.Until("the block time reaches "+at.String(), func() error {
-		receipt := d.payAndWait(0, d.nonce)
-		if d.nonce++; int64(receipt.BlockTime) < at.Unix() {
-			return fmt.Errorf("it is %s", describe.UTC(receipt.BlockTime))
-		}
-		return nil
-	})
 }
 
 // grantAllowance grants test account 0 a one-year allowance to spend from the admin account.

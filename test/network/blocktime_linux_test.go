@@ -3,12 +3,8 @@
 package network
 
 import (
-	"fmt"
 	"testing"
 	"time"
-
-	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // A payment signed after a halt is not included in a block dated before the halt.
@@ -45,14 +41,4 @@ func TestPaymentAfterAChainHaltGetsAFreshBlockTime(t *testing.T) {
 			}
 		})
 	}
-}
-
-// payAndWait sends a payment to validator i until it returns the receipt.
-func (n *Network) payAndWait(i int, nonce ledger.Nonce) (receipt wire.Receipt) {
-	n.t.Helper()
-	raw := n.Transfer(0, nonce, 1, 0)
-	n.Until(fmt.Sprintf("payment %d is committed", nonce), func() error {
-		return n.RPC(i).Read(n.t.Context(), &receipt, Ask("ledger_sendRawTransactionSync", wire.Bytes(raw)))
-	})
-	return receipt
 }

@@ -38,6 +38,10 @@
 // Corrupt makes a member attack the others through the peer protocol, and returns a Relay that can partition the
 // network on any system.
 //
+// # Passing time
+//
+// A Calendar runs a validator and its clients on a clock that the test advances by days or months.
+//
 // # Campaigns
 //
 // The tests run few rounds by default. scripts/campaign runs more: CAMPAIGN_PERCENT scales Rounds,

@@ -128,6 +128,16 @@ func (n *Network) Transfer(from int, nonce ledger.Nonce, amount, validUntil uint
 	return ledger.EncodeNative(n.Ledger, body, []ledger.Signature{signature})
 }
 
+// payAndWait sends a payment to validator i until it returns the receipt.
+func (n *Network) payAndWait(i int, nonce ledger.Nonce) (receipt wire.Receipt) {
+	n.t.Helper()
+	raw := n.Transfer(0, nonce, 1, 0)
+	n.Until(fmt.Sprintf("payment %d is committed", nonce), func() error {
+		return n.RPC(i).Read(n.t.Context(), &receipt, Ask("ledger_sendRawTransactionSync", wire.Bytes(raw)))
+	})
+	return receipt
+}
+
 // work sends the transfers of one account.
 func (l *Load) work(ctx context.Context, account int, random *rand.Rand) {
 	for !l.stopping.Load() && ctx.Err() == nil {
