@@ -26,6 +26,7 @@
 // # Payment files
 //
 // TestPayCommandFollowsTheDocumentedRules runs `tally pay` over generated files and sequences of commands, and compares
-// exit codes and the transfers on the ledger with a model. TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway
-// kills the releases' runs, and finishes them with the current code.
+// exit codes and the transfers on the ledger with a model. TestPayCommandFollowsTheDocumentedRulesForOldPayments does
+// the same on an advancing clock. TestPayCommandPaysEachRowOnceAfterAnOldReleaseIsKilledMidway kills the releases' runs,
+// and finishes them with the current code.
 package compat

@@ -41,13 +41,20 @@ type payNetwork struct {
 }
 
 func newPayNetwork(t *testing.T, clerks int) *payNetwork {
-	p := &payNetwork{programs: map[string]string{thisBuild: network.Build(t)}, symbols: map[crypto.Address]string{}, unused: make(chan string, clerks)}
+	options := payOptions(clerks)
+	n := network.New(t, 1, options)
+	n.StartAll()
+	n.WaitHeight(0, 2)
+	return connectClerks(t, n, network.Build(t), options.People...)
+}
+
+// payOptions returns the options of a network whose People are clerks with funds in EUR, USD and CASH.
+func payOptions(clerks int) network.Options {
 	var people []string
 	for i := range clerks {
 		people = append(people, fmt.Sprint("clerk ", i))
-		p.unused <- people[i]
 	}
-	n := network.New(t, 1, network.Options{People: people, Genesis: func(g *ledger.Genesis) {
+	return network.Options{People: people, Genesis: func(g *ledger.Genesis) {
 		g.Protocol = sinceThird[0].Protocol
 		for _, symbol := range []string{"USD", "CASH"} {
 			g.Assets = append(g.Assets, ledger.GenesisAsset{Symbol: symbol, Name: symbol, Decimals: 2, Issuer: g.Assets[0].Issuer})
@@ -55,13 +62,19 @@ func newPayNetwork(t *testing.T, clerks int) *payNetwork {
 				g.Balances = append(g.Balances, ledger.GenesisBalance{Account: ledgertest.Address(name), Symbol: symbol, Amount: ledger.NewAmount(1e12)})
 			}
 		}
-	}})
-	n.StartAll()
-	n.WaitHeight(0, 2)
+	}}
+}
+
+// connectClerks lets the named accounts pay on a running network, which must have all its assets. program is this build's binary.
+func connectClerks(t *testing.T, n *network.Network, program string, clerks ...string) *payNetwork {
 	node, err := client.Dial(t.Context(), n.RPC(0).URL())
 	check(t, err)
 	t.Cleanup(func() { node.Close() })
-	p.url, p.node = n.RPC(0).URL(), node
+	p := &payNetwork{url: n.RPC(0).URL(), node: node, programs: map[string]string{thisBuild: program},
+		symbols: map[crypto.Address]string{}, unused: make(chan string, len(clerks))}
+	for _, name := range clerks {
+		p.unused <- name
+	}
 	assets, err := node.AllAssets(t.Context())
 	check(t, err)
 	for _, a := range assets {
@@ -143,6 +156,12 @@ func (c *clerk) run(release string, s payStep, exit int) {
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != exit {
 		c.t.Fatalf("%s %v: exit code %d (%v), want %d", release, s.flags, cmd.ProcessState.ExitCode(), err, exit)
 	}
+}
+
+// loseJournals deletes the clerk's journals, with its other local records.
+func (c *clerk) loseJournals() {
+	fmt.Fprintln(&c.transcript, "\n$ rm -r .tallystick")
+	check(c.t, os.RemoveAll(filepath.Join(c.dir, ".tallystick")))
 }
 
 // wantPaid checks that the ledger has exactly these payments of the account.

@@ -3,8 +3,11 @@
 package compat
 
 import (
+	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tallystick/tallystick/test/network"
@@ -27,18 +30,54 @@ func TestPayCommandFollowsTheDocumentedRules(t *testing.T) {
 	for _, scenario := range scenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			t.Parallel()
-			c := n.newClerk(t)
-			var history []payRow
+			c, model := n.newClerk(t), &payModel{}
 			for _, s := range scenario.steps {
-				exit, paid := predictPay(s, history)
-				start := c.transcript.Len()
-				if c.run(thisBuild, s, exit); s.file.has(unconfirmed) {
-					wantWarning(t, s.file, c.transcript.String()[start:])
-				}
-				history = append(history, paid...)
-				c.wantPaid(history)
+				c.compare(model, s, (*exec.Cmd).Run)
 			}
 		})
+	}
+}
+
+// compare applies a step to the model, and runs its command with the given function. Both must give the same exit code,
+// stop at the same rows, and make the same payments.
+func (c *clerk) compare(model *payModel, s payStep, run func(*exec.Cmd) error) {
+	c.t.Helper()
+	if s.losesJournals {
+		c.loseJournals()
+	}
+	exit, stopped := model.run(s)
+	cmd := c.command(thisBuild, s)
+	start := c.transcript.Len()
+	if err := run(cmd); cmd.ProcessState.ExitCode() != exit {
+		c.t.Fatalf("%v: exit code %d (%v), want %d", s.flags, cmd.ProcessState.ExitCode(), err, exit)
+	}
+	output := c.transcript.String()[start:]
+	if s.file.has(unconfirmed) {
+		wantWarning(c.t, s.file, output)
+	}
+	if exit == exitDuplicates {
+		wantListed(c.t, stopped, output)
+	}
+	c.wantPaid(model.paid())
+}
+
+// duplicateResult matches a row of the results that has stopped the run, and captures its payee, asset, amount and reference.
+var duplicateResult = regexp.MustCompile(`(?m)^\d+,((?:[^,\n]*,){4})duplicate,`)
+
+// wantListed checks that the results list exactly these rows as duplicates. A user deletes only the listed rows, and pays the rest.
+func wantListed(t *testing.T, rows []payRow, output string) {
+	t.Helper()
+	var got, want []string
+	for _, match := range duplicateResult.FindAllStringSubmatch(output, -1) {
+		got = append(got, match[1])
+	}
+	for _, r := range rows {
+		want = append(want, fmt.Sprintf("%s,%s,%s,%s,", r.payee[byAddress], r.asset, decimalAmount(r.cents), r.reference()))
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		t.Fatalf("the run stopped at the rows\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 

@@ -2,7 +2,10 @@
 
 package compat
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // exitRejected is the exit code of `tally pay` if the file has a problem.
 const exitRejected = 3
@@ -57,50 +60,133 @@ func relate(row, earlier payRow) relation {
 
 func textsDiffer(a, b payRow) bool { return a.text != "" && b.text != "" && a.text != b.text }
 
-// predictPay returns the exit code of a command and the rows that it pays, if no run is unfinished. It is a reference model
-// of the documented rules, which works on the generator's description of a file, and shares no code with the command.
-func predictPay(s payStep, history []payRow) (exit int, paid []payRow) {
+const day = 24 * time.Hour
+
+// A pastPayment is a row that has been paid.
+type pastPayment struct {
+	payRow
+	age       time.Duration
+	journaled bool // whether one of the machine's journals records it
+	skipped   bool // whether that includes the journal of a run that skipped it
+}
+
+// payModel is a reference model of the documented rules, if no run is unfinished. It works on the generator's description of
+// a file, and shares no code with the command.
+type payModel struct {
+	history []*pastPayment // the latest first
+}
+
+// paid returns all the rows that have been paid.
+func (m *payModel) paid() (rows []payRow) {
+	for _, p := range m.history {
+		rows = append(rows, p.payRow)
+	}
+	return rows
+}
+
+// run applies a step. It returns the command's exit code, and the rows that stop it because of earlier payments.
+func (m *payModel) run(s payStep) (exit int, stopped []payRow) {
+	for _, p := range m.history {
+		p.age += s.wait
+		if s.losesJournals {
+			p.journaled, p.skipped, p.text, p.message = false, false, "", ""
+		}
+	}
 	switch {
 	case s.file.has(contradictory), s.file.has(notOwed), s.file.unitContradicts():
 		return exitRejected, nil
 	case s.has(resumeFlag) && !s.has(dryRunFlag):
 		return exitDuplicates, nil
 	}
-	verdicts := rowVerdicts(s, history)
+	verdicts, matches := m.verdicts(s)
 	if s.file.has(doubtful) || !s.has(totalFlag) && hasRepeats(s.file.rows, verdicts) {
 		return exitRejected, nil
 	}
-	if slices.Contains(verdicts, stopsRun) {
-		return exitDuplicates, nil
+	for i, v := range verdicts {
+		if v == stopsRun {
+			stopped = append(stopped, s.file.rows[i])
+		}
+	}
+	if len(stopped) > 0 {
+		return exitDuplicates, stopped
+	}
+	if s.has(dryRunFlag) {
+		return 0, nil
 	}
 	for i, v := range verdicts {
-		if v == paysRow && !s.has(dryRunFlag) {
-			paid = append(paid, s.file.rows[i])
+		if v == skipsRow {
+			matches[i].journaled, matches[i].skipped = true, true
+		} else {
+			m.history = slices.Insert(m.history, 0, &pastPayment{payRow: s.file.rows[i], journaled: true})
 		}
 	}
-	return 0, paid
+	return 0, nil
 }
 
-func rowVerdicts(s payStep, history []payRow) (verdicts []verdict) {
+// known returns the payments that a step checks: all those within the period, and the journals' older ones.
+func (m *payModel) known(s payStep) (recent, old []*pastPayment) {
 	if s.has(repeatFlag) {
-		history = nil
+		return nil, nil
 	}
-	for i, r := range pairRows(s.file.rows, history) {
-		v := duplicatesTable[r].withoutFlag
-		if s.has(skipFlag) {
-			v = duplicatesTable[r].withSkip
+	period := 14 * day
+	if s.has(longPeriodFlag) {
+		period = 400 * day
+	}
+	for _, p := range m.history {
+		if p.age <= period {
+			recent = append(recent, p)
+		} else if p.journaled {
+			old = append(old, p)
 		}
-		if v == paysRow && !s.has(recurringFlag) && slices.ContainsFunc(history, s.file.rows[i].corrects) {
+	}
+	return recent, old
+}
+
+// verdicts returns the verdict of each row, and its match within the period, which can be nil.
+func (m *payModel) verdicts(s payStep) (verdicts []verdict, matches []*pastPayment) {
+	recent, old := m.known(s)
+	relations, matches := pairRows(s.file.rows, recent)
+	for i, row := range s.file.rows {
+		v := duplicatesTable[relations[i]].withoutFlag
+		if s.has(skipFlag) {
+			v = duplicatesTable[relations[i]].withSkip
+		}
+		if v == paysRow && !s.has(recurringFlag) && paysAgain(s, row, recent, old) {
 			v = stopsRun
 		}
 		verdicts = append(verdicts, v)
 	}
-	return verdicts
+	return verdicts, matches
 }
 
-// corrects reports whether a row has the payee, asset and reference of an earlier payment, but another amount.
-func (r payRow) corrects(earlier payRow) bool {
-	return r.payee == earlier.payee && r.asset == earlier.asset && r.number != 0 && r.number == earlier.number && r.cents != earlier.cents
+// paysAgain reports whether a row that is neither a duplicate nor a conflict may still have been paid.
+func paysAgain(s payStep, row payRow, recent, old []*pastPayment) bool {
+	if row.number != 0 {
+		return slices.ContainsFunc(recent, func(p *pastPayment) bool { return row.sharesReference(p.payRow) && row.cents != p.cents }) ||
+			slices.ContainsFunc(old, func(p *pastPayment) bool { return row.sharesReference(p.payRow) })
+	}
+	age, isOld := fileAge(s, old)
+	return isOld && slices.ContainsFunc(old, func(p *pastPayment) bool { return row.equalsWithoutReference(p.payRow) && p.age <= age+time.Hour })
+}
+
+// fileAge returns the age of the first payment which shows that a file is old. A run takes no time in the model.
+func fileAge(s payStep, old []*pastPayment) (age time.Duration, isOld bool) {
+	for _, p := range old {
+		keepsPaidRow := s.has(skipFlag) && p.skipped && slices.ContainsFunc(s.file.rows, p.equalsWithoutReference)
+		if keepsPaidRow || slices.ContainsFunc(s.file.rows, p.sharesReference) {
+			age, isOld = max(age, p.age), true
+		}
+	}
+	return age, isOld
+}
+
+// sharesReference reports whether two rows have the same payee, asset and reference.
+func (r payRow) sharesReference(other payRow) bool {
+	return r.payee == other.payee && r.asset == other.asset && r.number != 0 && r.number == other.number
+}
+
+func (r payRow) equalsWithoutReference(other payRow) bool {
+	return r.resembles(other) && r.number == 0 && other.number == 0
 }
 
 func (r payRow) resembles(other payRow) bool {
@@ -119,16 +205,18 @@ func hasRepeats(rows []payRow, verdicts []verdict) bool {
 	return false
 }
 
-// pairRows matches rows with earlier payments one to one, and returns each row's relation to its match.
-func pairRows(rows, history []payRow) []relation {
-	relations, unmatched := slices.Repeat([]relation{unrelated}, len(rows)), slices.Clone(history)
+// pairRows matches rows with earlier payments one to one. It returns each row's relation to its match, and that match.
+func pairRows(rows []payRow, history []*pastPayment) ([]relation, []*pastPayment) {
+	relations, matches := slices.Repeat([]relation{unrelated}, len(rows)), make([]*pastPayment, len(rows))
+	unmatched := slices.Clone(history)
 	for r := range unrelated {
 		for i, row := range rows {
-			at := slices.IndexFunc(unmatched, func(earlier payRow) bool { return row.resembles(earlier) && relate(row, earlier) == r })
-			if at >= 0 && relations[i] == unrelated {
-				relations[i], unmatched = r, slices.Delete(unmatched, at, at+1)
+			at := slices.IndexFunc(unmatched, func(p *pastPayment) bool { return row.resembles(p.payRow) && relate(row, p.payRow) == r })
+			if at >= 0 && matches[i] == nil {
+				relations[i], matches[i] = r, unmatched[at]
+				unmatched = slices.Delete(unmatched, at, at+1)
 			}
 		}
 	}
-	return relations
+	return relations, matches
 }

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"time"
 )
 
 const (
@@ -17,15 +18,20 @@ const (
 	atomicFlag    = "--atomic"
 	recurringFlag = "--recurring"
 	totalFlag     = "--expect-total" // clerk.command adds the file's total
+
+	longPeriodFlag = "--duplicate-period=400d"
 )
 
 // A payStep is one `tally pay` command.
 type payStep struct {
 	file  paymentFile
 	flags []string
+
+	wait          time.Duration // the time since the previous step
+	losesJournals bool          // whether the journals are deleted before the command
 }
 
-func (f paymentFile) with(flags ...string) payStep { return payStep{f, flags} }
+func (f paymentFile) with(flags ...string) payStep { return payStep{file: f, flags: flags} }
 
 func (s payStep) has(flag string) bool { return slices.Contains(s.flags, flag) }
 
