@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/tallystick/tallystick/client"
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/ledgertest"
 	"github.com/tallystick/tallystick/test/compat/released"
@@ -21,12 +19,11 @@ import (
 // after they were signed. The current build must finish both, and pay nothing twice even if their records are then lost.
 func TestInterruptedPaymentsOfAnOldReleaseArePaidOnceIfTheyConvert(t *testing.T) {
 	for _, r := range payReleases(sinceEighth) {
-		programs := map[string]string{thisBuild: network.Build(t), r.Name: releaseBinary(t, r)}
-		t.Run(r.Name, func(t *testing.T) { testConvertedPayments(t, r, programs) })
+		t.Run(r.Name, func(t *testing.T) { testConvertedPayments(t, r) })
 	}
 }
 
-func testConvertedPayments(t *testing.T, r released.Release, programs map[string]string) {
+func testConvertedPayments(t *testing.T, r released.Release) {
 	const payee = "Harbour" // the first entry of addressBook
 	n := network.New(t, 1, network.Options{
 		People:  []string{payer, debtor, payee},
@@ -37,14 +34,10 @@ func testConvertedPayments(t *testing.T, r released.Release, programs map[string
 	a.AddReserve(1000)
 	a.Open(payee, 0)
 	b.Open(payee, 0)
-	node, err := client.Dial(t.Context(), n.RPC(0).URL())
-	check(t, err)
-	defer node.Close()
-	p := &payNetwork{url: n.RPC(0).URL(), node: node, programs: programs, symbols: map[crypto.Address]string{a.Asset: "DEPA"}, unused: make(chan string, 2)}
-	for _, name := range []string{payer, debtor} {
-		a.Open(name, 1000)
-		p.unused <- name
-	}
+	a.Open(payer, 1000)
+	a.Open(debtor, 1000)
+	p := connectClerks(t, n, network.Build(t), payer, debtor)
+	p.programs[r.Name] = releaseBinary(t, r)
 	bulk, keyed := p.newClerk(t), p.newClerk(t)
 
 	file := paymentFile{payLayout: payLayout{headers: allCSVHeaders[0], separator: ','}}
@@ -68,7 +61,7 @@ func testConvertedPayments(t *testing.T, r released.Release, programs map[string
 	bulk.deliver(inFlight)
 	bulk.wantPaid(file.rows)
 	keyed.wantPaid([]payRow{order})
-	balance, err := node.Balance(t.Context(), ledgertest.Address(payee), b.Asset, nil)
+	balance, err := p.node.Balance(t.Context(), ledgertest.Address(payee), b.Asset, nil)
 	if err != nil || balance.Available != ledger.NewAmount(interruptedRows+2) {
 		t.Errorf("the payee has %+v at its bank: %v", balance, err)
 	}

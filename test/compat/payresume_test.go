@@ -119,7 +119,16 @@ func (c *clerk) testInterrupted(r released.Release, at interruption, before, aft
 // payer's ledger history, so that the journal is the only source.
 func (c *clerk) testFinished(release string, before, after paymentFile) {
 	c.run(release, before.with(), 0)
-	noHistory := c.gateway(func(w http.ResponseWriter, _ *http.Request, call gatewayCall) bool {
+	noHistory := c.hideHistory()
+	c.run(thisBuild, before.with(noHistory, dryRunFlag, "--journal-dir=empty"), 0)
+	c.run(thisBuild, before.with(noHistory), exitDuplicates)
+	c.run(thisBuild, after.with(noHistory, skipFlag), 0)
+	c.wantPaid(after.rows)
+}
+
+// hideHistory returns the --rpc flag of a proxy that reports no earlier payments.
+func (c *clerk) hideHistory() string {
+	return c.gateway(func(w http.ResponseWriter, _ *http.Request, call gatewayCall) bool {
 		if call.Method != "ledger_listDebits" {
 			return false
 		}
@@ -127,10 +136,6 @@ func (c *clerk) testFinished(release string, before, after paymentFile) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"jsonrpc": "2.0", "id": call.ID, "result": json.RawMessage(`{"items":[],"next":null}`)})
 		return true
 	})
-	c.run(thisBuild, before.with(noHistory, dryRunFlag, "--journal-dir=empty"), 0)
-	c.run(thisBuild, before.with(noHistory), exitDuplicates)
-	c.run(thisBuild, after.with(noHistory, skipFlag), 0)
-	c.wantPaid(after.rows)
 }
 
 // interrupt runs an old release's `tally pay` through a proxy that stops forwarding transactions, and kills the command
