@@ -25,6 +25,7 @@ const (
 	ServiceAddressBook Service = "the explorer's address book"
 	// ServiceArchive includes pruning, because a block is pruned only after it is archived.
 	ServiceArchive Service = "archiving and pruning"
+	ServicePruning Service = "pruning"
 )
 
 // An UnsafeSetting is a setting that could leak or lose data, or that probably does not mean what its author intended.
@@ -56,6 +57,7 @@ func (c Config) UnsafeSettings(home string) []UnsafeSetting {
 		c.openServers(),
 		c.openCometServers(),
 		c.cometDurationsWithoutUnit(),
+		c.ambiguousKeep(),
 		c.unsafePaths(home),
 	)
 }

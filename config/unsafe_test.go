@@ -27,6 +27,10 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 		"comet.p2p = {dial_timeout = 100, handshake_timeout = 0.5, send_rate = 9}": {"comet.p2p.dial_timeout": "", "comet.p2p.handshake_timeout": ""},
 		"comet.p2p = {dial_timeout = '100ms', flush_throttle_timeout = 0}":         nil,
 
+		"storage.keep = '1m'":   {"storage.keep": ServicePruning},
+		"storage.keep = '1m0s'": nil,
+		"storage.keep = '30d'":  nil,
+
 		"storage.archive = 's3://bucket/x'":   {"storage.archive": ServiceArchive},
 		"storage.archive = '~/archive'":       {"storage.archive": ServiceArchive},
 		"storage.archive = './s3://bucket/x'": nil,

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -137,12 +135,11 @@ func parsePeriod(text string) (seconds uint64, monthly bool, err error) {
 	if text == "" || text == "month" {
 		return 0, text != "", nil
 	}
-	if _, err := strconv.ParseUint(strings.TrimSuffix(text, "m"), 10, 64); err == nil && strings.HasSuffix(text, "m") {
-		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: could mean minutes or months", text),
-			"use month for each calendar month, or give days (90d) or seconds (60s)")
-	}
 	var period secondsFlag
-	if period.Set(text) != nil || period.seconds() < ledger.MinAllowancePeriod || period.seconds() > ledger.MaxAllowancePeriod {
+	if err = period.Set(text); isAmbiguousPeriod(err) {
+		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: %w", text, err), "use month for each calendar month")
+	}
+	if err != nil || period.seconds() < ledger.MinAllowancePeriod || period.seconds() > ledger.MaxAllowancePeriod {
 		return 0, false, exitError(exitUsage, fmt.Errorf("--period %q: must be month, or a duration from 60s to 366d in whole seconds", text), "")
 	}
 	return period.seconds(), false, nil

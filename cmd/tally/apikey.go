@@ -170,8 +170,10 @@ func parseKeyExpiry(text string, now time.Time) (time.Time, error) {
 	t, err := time.Parse(time.RFC3339, text)
 	if day, dayErr := time.Parse(time.DateOnly, text); dayErr == nil {
 		t = day.AddDate(0, 0, 1)
-	} else if d, durationErr := config.ParseDuration(text); durationErr == nil {
+	} else if d, durationErr := config.ParsePeriod(text); durationErr == nil {
 		t = now.Add(d).Truncate(time.Second)
+	} else if isAmbiguousPeriod(durationErr) {
+		return t, fmt.Errorf("%q %w", text, durationErr)
 	} else if err != nil {
 		return t, errors.New("want a time with a UTC offset (2027-01-31T12:00:00Z), a date (2027-01-31) or a duration (90d, 12h)")
 	}

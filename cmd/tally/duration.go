@@ -10,7 +10,7 @@ import (
 	"github.com/tallystick/tallystick/config"
 )
 
-// durationFlag is a duration flag that also accepts days, as in 7d.
+// durationFlag is a duration flag that also accepts days, as in 7d. It suits timeouts, which nobody gives in months.
 type durationFlag time.Duration
 
 func durationVar(c *cobra.Command, d *time.Duration, name string, value time.Duration, usage string) {
@@ -29,7 +29,7 @@ func (d *durationFlag) Set(text string) error {
 	return err
 }
 
-// secondsFlag is a duration flag in whole seconds.
+// secondsFlag is a duration flag in whole seconds, for a period that can be months long (see config.ParsePeriod).
 type secondsFlag time.Duration
 
 func (d *secondsFlag) seconds() uint64 { return uint64(time.Duration(*d) / time.Second) }
@@ -45,10 +45,18 @@ func (d *secondsFlag) String() string {
 }
 
 func (d *secondsFlag) Set(text string) error {
-	v, err := config.ParseDuration(text)
+	v, err := config.ParsePeriod(text)
+	if isAmbiguousPeriod(err) {
+		return err
+	}
 	if err != nil || v < 0 || v%time.Second != 0 {
 		return errors.New("expected a duration in whole seconds, such as 90s, 72h or 7d")
 	}
 	*d = secondsFlag(v)
 	return nil
+}
+
+func isAmbiguousPeriod(err error) bool {
+	_, ambiguous := errors.AsType[*config.AmbiguousPeriodError](err)
+	return ambiguous
 }

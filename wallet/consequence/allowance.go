@@ -14,7 +14,7 @@ import (
 
 func (c *checker) grant(owner crypto.Address, op *ledger.GrantAllowance) {
 	if now := time.Now().UTC(); expiresInFirstPeriod(op, now) {
-		c.warn("the allowance expires in %s, before its first period ends; in a duration, m means minutes, and a year is 365d",
+		c.warn("the allowance expires in %s, before its first period ends",
 			clearsign.RoundDuration(time.Unix(int64(op.Expiry), 0).Sub(now)))
 	}
 	c.check("earlier spending already uses up this allowance", func() error { return c.earlierSpending(owner, op) })
