@@ -232,7 +232,8 @@ func newAccountKeysSet() *cobra.Command {
 		Long: "Replace the signing keys of the sender's account. " +
 			"The account keeps its address, and its current keys must sign this change. " +
 			"Afterwards, each transaction needs signatures whose weights add up to --threshold. " +
-			"Check the addresses carefully: a wrong one can lock the account permanently.\n\n" +
+			"Check the addresses carefully: a wrong one can lock the account permanently. " +
+			"A key that its own account has replaced, or the address of an asset or a hold, needs --accept unsafeKey.\n\n" +
 			"The allowances that the account has granted stay valid. If there are any, the command lists them, " +
 			"and needs --accept survivingAllowances.\n\n" +
 			"The account's choices of a bank stay too, including a thief's. If there are any, the command lists them, " +

@@ -332,7 +332,8 @@ func newAssetFreezeBalance() *cobra.Command {
 		Use:   "freeze-balance ASSET ACCOUNT",
 		Short: "Freeze part of an account's balance of a freezable asset",
 		Long: "Freeze an amount of an account's available balance. Funds that are already on hold can still be captured; " +
-			"`tally asset freeze` stops captures too.\n\n" +
+			"`tally asset freeze` stops captures too. " +
+			"If funds are held and the amount exceeds the available balance, run that first, or pass --accept survivingHolds.\n\n" +
 			"The ledger keeps one frozen amount for each holder, so give the total of all the orders that remain in force. " +
 			"If an amount is already frozen, the command shows it, and needs --accept replacedFreeze.\n\n" +
 			"The sender must be the issuer, or have its allowance with the purpose freeze, or unfreeze to lower the amount.",

@@ -11,7 +11,9 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/internal/safetext"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 // acceptFlag is --accept, the only way to sign a transaction that can do irreversible harm.
@@ -51,12 +53,17 @@ func harmNames(harms []consequence.Harm) string {
 // check refuses if the findings include a harm that the flag does not name. The caller has shown the findings to a
 // person, so the error repeats them only for a program.
 func (a *acceptFlag) check(findings consequence.Findings) error {
+	return a.refuse(findings, "nothing was signed")
+}
+
+// refuse is check with a choice of how the error starts.
+func (a *acceptFlag) refuse(findings consequence.Findings, effect string) error {
 	unaccepted := findings.Unaccepted(a.harms)
 	if len(unaccepted) == 0 {
 		return nil
 	}
 	harms := unaccepted.Harms()
-	message := "nothing was signed, because the transaction could " + joinItems(harms, ", and ", consequence.Harm.Risk)
+	message := effect + ", because the transaction could " + joinItems(harms, ", and ", consequence.Harm.Risk)
 	if asJSON(a.command) {
 		message += ": " + strings.Join(unaccepted.Texts(), "\n")
 	}
@@ -90,4 +97,36 @@ func (a *acceptFlag) checkDraft(ctx context.Context, node *client.Client, body *
 		printFindings(a.command, findings)
 	}
 	return a.check(findings)
+}
+
+// checkSending refuses to send a signed draft that has become harmful. It never stops a retry: a record, or a
+// transaction that is pending or has an outcome, which may itself have caused the findings.
+func (a *acceptFlag) checkSending(ctx context.Context, node *client.Client, t *txfile.File) error {
+	if t.IsRecord {
+		return nil
+	}
+	findings := consequence.BeforeSending(ctx, node, &t.Body)
+	if len(findings.Harms()) == 0 || isPendingOrDecided(ctx, node, t) {
+		return nil
+	}
+	if !asJSON(a.command) {
+		printFindings(a.command, findings)
+	}
+	if err := a.refuse(findings, "this command sent nothing"); err != nil {
+		refusal := asFailure(err)
+		refusal.payment.Outcome = wire.OutcomeUnknown // anyone who has the file can still send it
+		return refusal
+	}
+	return nil
+}
+
+// isPendingOrDecided reports whether a node confirms that it has the transaction, or that no later block can include it.
+func isPendingOrDecided(ctx context.Context, node *client.Client, t *txfile.File) bool {
+	if hash := hashOf(t); hash != nil {
+		if tx, err := node.Transaction(ctx, *hash); err == nil && tx != nil {
+			return true
+		}
+	}
+	outcome, err := readOutcome(ctx, node, t)
+	return err == nil && outcome.Reason != wire.ReasonOpen
 }

@@ -45,7 +45,7 @@ func TestSendingATransactionOfAPreviousNetworkReportsAnUnknownOutcome(t *testing
 	} {
 		network, _ := ledger.NewNetwork(ids.NetworkID, ids.ChainID, crypto.Address{}, 0)
 		file := &txfile.File{Network: network, Body: ledger.Body{Sender: leg.From, Op: &ledger.Transfer{Legs: []ledger.Leg{leg}}}}
-		f := asFailure(sendFile(t.Context(), &cobra.Command{}, node, file, "tx.json"))
+		f := asFailure(sendFile(t.Context(), &cobra.Command{}, node, file, "tx.json", &acceptFlag{}))
 		if f.code != want || (f.payment.Outcome == wire.OutcomeUnknown) != (want == exitPending) || f.advice() != "" {
 			t.Errorf("%s: exit code %d, %v, %+v", ids.NetworkID, f.code, f.err, f.payment)
 		}

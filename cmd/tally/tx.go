@@ -167,11 +167,12 @@ func newTxSend() *cobra.Command {
 		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. " +
 			"Sending the same file again never pays twice. " +
 			"After exit code 8 the outcome is unknown: run the command again.\n\n" +
+			"A draft that freezes an amount is checked again, and needs --accept if it would replace a frozen amount or miss held funds.\n\n" +
 			"If a transaction file has more signatures than the accounts need, the surplus signatures are dropped and reported. The file is not changed.",
 		Example: "  tally tx send swap.json\n" +
 			"  tally tx send swap.json --rpc http://node1:8545,http://node2:8545 --json",
 	}
-	f := addNodeFlags(c)
+	f, accept := addNodeFlags(c), addAcceptFlag(c)
 	return withAction(c, func(c *cobra.Command, arguments []string) error {
 		t, err := readFinal(c, arguments[0])
 		if err != nil {
@@ -189,15 +190,18 @@ func newTxSend() *cobra.Command {
 			return unsent
 		}
 		defer done()
-		return sendFile(ctx, c, node, t, arguments[0])
+		return sendFile(ctx, c, node, t, arguments[0], accept)
 	})
 }
 
-func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string) error {
+func sendFile(ctx context.Context, c *cobra.Command, node *client.Client, t *txfile.File, name string, accept *acceptFlag) error {
 	if o := earlierOutcome(ctx, node, t); o != nil {
 		return mayBePaidEarlier(fmt.Errorf("%s: outcome unknown: %s", name, o.Message))
 	}
 	if err := checkNetwork(t, name, node); err != nil {
+		return err
+	}
+	if err := accept.checkSending(ctx, node, t); err != nil {
 		return err
 	}
 	receipt, err := submitFile(ctx, node, t)

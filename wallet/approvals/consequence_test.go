@@ -2,6 +2,7 @@ package approvals
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/wallet/consequence"
+	"github.com/tallystick/tallystick/wallet/txfile"
 )
 
 func TestCosignatureIsRefusedIfTheDraftNeverExpires(t *testing.T) {
@@ -61,14 +63,58 @@ func TestEachSignerMustAcceptHarmAsItIsWhenTheSignatureArrives(t *testing.T) {
 	}
 }
 
-// Otherwise a member could invalidate every open page by admitting a customer, and so delay its removal.
-func TestAcceptanceOfARemovalCoversAnyNumberOfCustomers(t *testing.T) {
+// Otherwise a member could invalidate every open page by admitting a customer, and so delay its removal. A holder could
+// delay a freeze, and a busy bank could never accept a finding about its reserve.
+func TestAcceptanceCoversAnyFiguresThatOthersCanChange(t *testing.T) {
 	token := func(harm consequence.Harm, text string) string {
 		return harmFindings(consequence.Findings{{Harm: harm, Text: text}})[0].Token()
 	}
+	lasting := []string{"committedReserve", "strandedAccounts", "strandedDeposits", "survivingHolds"}
 	for _, harm := range consequence.Harms() {
-		if lasts := token(harm, "1") == token(harm, "2"); lasts != (harm == consequence.StrandedAccounts || harm == consequence.StrandedDeposits) {
+		if lasts := token(harm, "1") == token(harm, "2"); lasts != slices.Contains(lasting, string(harm)) {
 			t.Errorf("%s: the acceptance lasts: %v", harm, lasts)
 		}
 	}
+}
+
+func TestSecondOfTwoRequestedFreezesIsSentOnlyOnceItsHarmIsAccepted(t *testing.T) {
+	f := newManualFixture(t)
+	create := &ledger.CreateAsset{Symbol: "FROZEN", Name: "-", Flags: ledger.FlagFreezable}
+	asset := must(node.Pay(t.Context(), f.account, create, client.PayOptions{}, f.keys[:2]...)).Events[0].Asset
+	holder := chain.Accounts[0].Address
+	request := func(amount uint64) *txfile.File {
+		file := f.draftFile(f.reserve(), "1")
+		file.Body.Op = &ledger.FreezeBalance{Asset: asset, Account: holder, Amount: ledger.NewAmount(amount)}
+		f.expect(f.submit(signed(file, f.keys[:2]...)), http.StatusOK, "")
+		return file
+	}
+	stored := func(file *txfile.File) draft {
+		drafts := f.service.store.list()
+		return drafts[slices.IndexFunc(drafts, func(d draft) bool { return d.File.Body.Nonce == file.Body.Nonce })]
+	}
+	first, second := request(600), request(100)
+	check(t, f.service.advance(t.Context(), stored(first)))
+	check(t, f.service.advance(t.Context(), stored(second)))
+	if d := stored(second); d.Sent || f.service.requested(d) {
+		t.Fatal("the service sends the second freeze")
+	}
+	frozen := func(amount uint64) func() bool {
+		return func() bool {
+			return must(node.Holder(t.Context(), asset, holder)).FrozenAmount == ledger.NewAmount(amount)
+		}
+	}
+	eventually(t, "the first freeze", frozen(600))
+	f.expect(f.request("POST", pathOf(second)+"/send", ""), http.StatusConflict, "already frozen")
+	form := formOf(f.request("GET", pathOf(second), "").text)
+	f.expect(f.request("POST", pathOf(second)+"/send", form), http.StatusSeeOther, "")
+	check(t, f.service.advance(t.Context(), stored(second)))
+	eventually(t, "the second freeze", frozen(100))
+}
+
+func TestReplacedKeyIsAddedOnlyOnceItsHarmIsAccepted(t *testing.T) {
+	f := newFixture(t)
+	file := f.draftFile(f.reserve(), "1")
+	file.Body.Op = &ledger.SetKeys{} // the fixture has replaced the account's own key
+	f.expectRefusal(signed(file, f.keys[0]), string(consequence.UnsafeKey))
+	f.expect(f.submit(signed(file, f.keys[0]), string(consequence.UnsafeKey)), http.StatusOK, "")
 }

@@ -104,6 +104,12 @@ func (p *page) findings(d draft, compared comparison, effects consequence.Findin
 	return slices.Concat(harmFindings(effects), compared.findings, p.unlisted(d))
 }
 
+// volatileHarms have figures that others can change at any time: the member that is to be removed, the holder whose balance is
+// to be frozen, or a bank's customers. Accepting one covers any figures, or those others could invalidate every open page.
+var volatileHarms = []consequence.Harm{
+	consequence.CommittedReserve, consequence.StrandedAccounts, consequence.StrandedDeposits, consequence.SurvivingHolds,
+}
+
 // harmFindings returns one finding for each harm among the effects.
 func harmFindings(effects consequence.Findings) (found []finding) {
 	for _, harm := range effects.Harms() {
@@ -117,8 +123,7 @@ func harmFindings(effects consequence.Findings) (found []finding) {
 			Name: string(harm), Text: strings.Join(lines, "\n"), Consent: "I accept that the transaction could " + harm.Risk(),
 			from: signing, personal: true,
 		}
-		// The member that is to be removed can change its counts at any time.
-		if harm != consequence.StrandedAccounts && harm != consequence.StrandedDeposits {
+		if !slices.Contains(volatileHarms, harm) {
 			f.digest = digestOf(lines)
 		}
 		found = append(found, f)

@@ -24,7 +24,9 @@ func TestKeysFormRefusesWhatTheCommandRefuses(t *testing.T) {
 	}
 	f.expect(f.request("GET", "/keys?account="+a.String(), ""), http.StatusNotFound, "not one of")
 	f.expectDrafts(0)
-	own := f.request("POST", "/keys?form="+f.openForm(), "threshold=1&key1="+f.account.String()).url
+	page, form := "/keys?form="+f.openForm(), "threshold=1&key1="+f.account.String()
+	refused := f.expect(f.request("POST", page, form), http.StatusConflict, "unsafeKey:") // the fixture has replaced that key
+	own := f.request("POST", page, form+"&"+formOf(refused.raw)).url
 	f.expect(f.words(own), http.StatusOK, f.account.String()+" (not in the address book) Added, weight 1")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/consequence"
 )
 
 const (
@@ -127,13 +128,14 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	if err != nil {
 		return err
 	}
-	repeats := false
+	stopped := false
 	if !d.rechecked || d.failure != nil {
-		if repeats, err = s.repeatsUnaccepted(ctx, d); err != nil {
+		if stopped, err = s.repeatsUnaccepted(ctx, d); err != nil {
 			return err
 		}
+		stopped = stopped || s.harmsUnaccepted(ctx, d)
 	}
-	if !progress.Complete || repeats {
+	if !progress.Complete || stopped {
 		_, err := s.underRequest(d, func(d *draft) { d.Request = sendRequest{} })
 		return err
 	}
@@ -171,6 +173,12 @@ func (s *Service) repeatsUnaccepted(ctx context.Context, d draft) (bool, error) 
 		return false, compared.unchecked // the other findings are unreliable, so the sender tries again
 	}
 	return len(open) > 0, nil
+}
+
+// harmsUnaccepted is like repeatsUnaccepted, for two freezes of one holder's balance.
+func (s *Service) harmsUnaccepted(ctx context.Context, d draft) bool {
+	found := harmFindings(consequence.BeforeSending(ctx, s.Node, &d.File.Body))
+	return slices.ContainsFunc(found, func(f finding) bool { return d.acceptanceOf(f) == nil })
 }
 
 // underRequest changes a draft if it still has the request of seen, and reports whether it has.

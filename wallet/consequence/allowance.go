@@ -1,10 +1,8 @@
 package consequence
 
 import (
-	"errors"
 	"time"
 
-	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -34,7 +32,7 @@ func expiresInFirstPeriod(op *ledger.GrantAllowance, now time.Time) bool {
 func (c *checker) earlierSpending(owner crypto.Address, op *ledger.GrantAllowance) error {
 	next := ledger.Allowance{Owner: owner, AllowanceTerms: ledger.AllowanceTerms(*op)}
 	old, err := c.node.Allowance(c.ctx, next.ID())
-	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NameNotFound {
+	if isNotFound(err) {
 		return nil
 	}
 	if err != nil || old.Renews == nil || old.Spent.Cmp(op.Amount) < 0 {

@@ -37,12 +37,12 @@ func TestGrantingAnAllowanceWarnsIfItExpiresInItsFirstPeriod(t *testing.T) {
 func TestKeyChangeIsHarmIfAllowancesSurviveIt(t *testing.T) {
 	change := &ledger.SetKeys{Threshold: 1, Keys: []ledger.Key{{Address: bob, Weight: 1}}}
 	granted := func(list ...wire.Allowance) answers {
-		return answers{"getParams": wire.Params{Protocol: ledger.ProtocolAllowances}, "listAllowances": wire.AllowancePage{Items: list}}
+		return answers{"getParams": wire.Params{Protocol: ledger.ProtocolAllowances}, "listAllowances": wire.AllowancePage{Items: list}}.withNewKeys()
 	}
 	thief := granted(wire.Allowance{Spender: euro, Purpose: ledger.PurposePay, Asset: &euro})
 	thief.expectHarm(t, change, SurvivingAllowances, "the account's 1 allowance:")
 	granted().expectHarm(t, change, "", "")
-	answers{"getParams": wire.Params{Protocol: ledger.FirstProtocol}}.expectHarm(t, change, "", "")
+	answers{"getParams": wire.Params{Protocol: ledger.FirstProtocol}}.withNewKeys().expectHarm(t, change, "", "")
 
 	want := "tally allowance revoke --all --from " + alice.String() + " --also-sign " + bob.String()
 	if got := thief.findings(t, change)[0].FollowUp; !strings.Contains(got, want) {

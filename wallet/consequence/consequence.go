@@ -4,10 +4,11 @@
 // A finding of irreversible damage names a Harm, and the transaction must not be signed until the user has accepted that
 // name. Any other finding is only displayed.
 //
-// A check for harm that fails, is denied or has no node to ask counts as a finding of that harm. There are two exceptions,
+// A check for harm that fails, is denied or has no node to ask counts as a finding of that harm. There are three exceptions,
 // which keep routine work possible. Without a node, the signer of a draft relies on the assessment of the command that built
-// it. A payment is not stopped because its payees could not be checked. Any other check that fails becomes a warning, unless
-// the node denied it to the API key.
+// it. A payment is not stopped because its payees could not be checked. The checks for CommittedReserve, SurvivingHolds and
+// UnsafeKey stop nobody who has no node or may not ask. Any other check that fails becomes a warning, unless the node denied
+// it to the API key.
 package consequence
 
 import (
@@ -25,6 +26,9 @@ import (
 
 // maxNamed is the number of assets or accounts that one finding names.
 const maxNamed = 10
+
+// maxPage is the largest page that a node serves.
+const maxPage = 1000
 
 // timeout keeps slow checks from using all the time of a command or a page.
 const timeout = 10 * time.Second
@@ -90,7 +94,7 @@ func (c *checker) operation(t Transaction) {
 	case *ledger.RetireAsset:
 		c.checkHarm(StrandedAssets, "anyone but the issuer holds the asset", func() error { return c.retiring(op.Asset) })
 	case *ledger.FreezeBalance:
-		c.freezing(op)
+		c.freezing(t.Body, op)
 	case *ledger.Clawback:
 		c.check("the account has held funds, which a clawback cannot take", func() error { return c.clawback(op) })
 	case *ledger.ChangeIssuer:
@@ -98,6 +102,9 @@ func (c *checker) operation(t Transaction) {
 	case *ledger.SetKeys:
 		c.keyChange(sender, op.Keys)
 		c.choices(sender, op.Keys)
+		c.signers(sender, op.Keys)
+	case *ledger.ProposeRecovery:
+		c.signers(op.Member, op.Keys)
 	case *ledger.GrantAllowance:
 		c.grant(sender, op)
 		c.reserveAccess(t, op.Purpose, op.Asset)
@@ -175,6 +182,15 @@ func (c *checker) checkHarm(h Harm, question string, run func() error) {
 	c.harm(h, "it is unknown whether %s: %v", question, err)
 }
 
+// checkVisible is like checkHarm, but like check if there is no node, or the API key may not ask.
+func (c *checker) checkVisible(h Harm, question string, run func() error) {
+	if c.node == nil {
+		c.check(question, run)
+	} else if err := run(); err != nil && !client.IsNotPermitted(err) {
+		c.harm(h, "it is unknown whether %s: %v", question, err)
+	}
+}
+
 // checkDeposits is like checkHarm, for a harm that needs ledger.ProtocolDeposits. Without a node it only warns, because
 // another check of the same operation already refuses to sign blindly.
 func (c *checker) checkDeposits(h Harm, question string, run func() error) {
@@ -189,6 +205,11 @@ func (c *checker) checkDeposits(h Harm, question string, run func() error) {
 		}
 		return run()
 	})
+}
+
+func isNotFound(err error) bool {
+	e, ok := errors.AsType[*client.Error](err)
+	return ok && e.Name == client.NameNotFound
 }
 
 // firstLines joins up to maxNamed lines, and counts the others.

@@ -172,17 +172,6 @@ func TestRetiringAnAssetIsHarmIfOthersHoldIt(t *testing.T) {
 	supply(0, 0).expectHarm(t, retire, "", "")
 }
 
-func TestReplacingAFrozenAmountIsHarm(t *testing.T) {
-	frozen := func(amount uint64) answers {
-		return answers{"getBalance": wire.Balance{}, "getHolder": wire.Holder{FrozenAmount: ledger.NewAmount(amount)}}
-	}
-	for _, amount := range []uint64{0, 100, 600, 700} { // an equal amount may be a second order
-		freeze := &ledger.FreezeBalance{Asset: euro, Amount: ledger.NewAmount(amount)}
-		frozen(600).expectHarm(t, freeze, ReplacedFreeze, "600 units")
-		frozen(0).expectHarm(t, freeze, "", "")
-	}
-}
-
 func TestAcceptingOneHarmLeavesTheOthers(t *testing.T) {
 	findings := Findings{{Harm: ChainHalt}, {Text: "a warning"}, {Harm: StrandedAccounts}, {Harm: StrandedAccounts}}
 	expectHarm(t, findings.Unaccepted([]Harm{ChainHalt, LongExpiry}), StrandedAccounts)
@@ -199,18 +188,14 @@ func TestAcceptingOneHarmLeavesTheOthers(t *testing.T) {
 	}
 }
 
-func TestFreezeAndClawbackWarnThatHeldFundsAreExcluded(t *testing.T) {
+func TestClawbackWarnsThatHeldFundsAreExcluded(t *testing.T) {
 	five := ledger.NewAmount(5)
-	holds := func(held uint64, frozen bool) answers {
-		return answers{"getBalance": wire.Balance{Available: five, Held: ledger.NewAmount(held)}, "getHolder": wire.Holder{Frozen: frozen}}
+	holds := func(held uint64) answers {
+		return answers{"getBalance": wire.Balance{Available: five, Held: ledger.NewAmount(held)}}
 	}
-	holds(9, false).expectHarm(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "", "does not cover the 9 units")
-	holds(9, true).expectHarm(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "", "")
-	holds(0, false).expectHarm(t, &ledger.FreezeBalance{Asset: euro, Amount: five}, "", "")
-	holds(9, false).expectHarm(t, &ledger.FreezeBalance{Asset: euro}, "", "")
-	holds(9, true).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "cannot take the 9 units")
-	holds(9, true).expect(t, &ledger.Clawback{Asset: euro, Amount: ledger.NewAmount(4)}, "")
-	holds(0, true).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "")
+	holds(9).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "cannot take the 9 units")
+	holds(9).expect(t, &ledger.Clawback{Asset: euro, Amount: ledger.NewAmount(4)}, "")
+	holds(0).expect(t, &ledger.Clawback{Asset: euro, Amount: five}, "")
 }
 
 func TestGrantWarnsIfEarlierSpendingExhaustsTheAllowance(t *testing.T) {

@@ -28,7 +28,7 @@ func TestKeyChangeIsHarmIfTheAccountHasChosenABankOrThatIsUnknown(t *testing.T) 
 		got := answers{
 			"getParams": wire.Params{Protocol: c.protocol}, "listAllowances": wire.AllowancePage{}, "listDepositChoices": c.choices,
 			"getDeposit": wire.Deposit{Asset: deposits, Member: bob, MemberName: "Bank"},
-		}.findings(t, &ledger.SetKeys{})
+		}.withNewKeys().findings(t, &ledger.SetKeys{})
 		expect(t, got, c.want)
 		expectHarm(t, got, c.harm)
 	}
@@ -72,7 +72,7 @@ func asBank(t *testing.T, op ledger.Operation, committed uint64, events ...ledge
 	return tx, node
 }
 
-func TestIssuerIsWarnedBeforeItMovesCommittedReserves(t *testing.T) {
+func TestMovingCommittedReservesIsHarm(t *testing.T) {
 	move := func(kind ledger.EventType, from, to crypto.Address, amount uint64) ledger.Event {
 		return ledger.Event{Type: kind, From: from, To: to, Asset: euro, Amount: ledger.NewAmount(amount)}
 	}
@@ -95,7 +95,33 @@ func TestIssuerIsWarnedBeforeItMovesCommittedReserves(t *testing.T) {
 		{30, []ledger.Event{{Type: ledger.EventHoldPaidOut}, settle, pay(31)}, ""},
 	} {
 		tx, node := asBank(t, &ledger.Settle{}, c.committed, c.events...)
-		expect(t, tx.Assess(t.Context(), node), c.want)
+		got := tx.Assess(t.Context(), node)
+		expect(t, got.Unaccepted(nil), c.want)
+		expect(t, got.Unaccepted([]Harm{CommittedReserve}), "")
+	}
+	tx, _ := asBank(t, &ledger.Settle{}, 30, pay(1))
+	failing, _ := answers{}.dial(t, "internal")
+	expectHarm(t, tx.Assess(t.Context(), failing), CommittedReserve)
+}
+
+func TestOnlyUnsignedPaymentsOfABankAreHarm(t *testing.T) {
+	type legs = []ledger.Leg
+	pay := func(to, asset crypto.Address, amount uint64) ledger.Leg {
+		return ledger.Leg{From: alice, To: to, Asset: asset, Amount: ledger.NewAmount(amount)}
+	}
+	_, node := asBank(t, nil, 30)
+	for _, c := range []struct {
+		unsigned, signed legs
+		want             string
+	}{
+		{legs{pay(bob, euro, 30), pay(bob, euro, 30)}, nil, ""},
+		{legs{pay(bob, euro, 30), pay(bob, euro, 31)}, nil, "takes 61 units"},
+		{legs{pay(bob, euro, 1)}, legs{pay(bob, euro, 60)}, "takes 61 units"},
+		{legs{pay(bob, deposits, 60), pay(bob, euro, 1)}, nil, "takes 61 units"},
+		{legs{pay(bob, deposits, 61)}, legs{pay(bob, euro, 61)}, ""},
+		{legs{pay(alice, euro, 61), pay(bob, crypto.Address{9}, 61), pay(bob, euro, 1)}, nil, ""},
+	} {
+		expect(t, AssessBankPayments(t.Context(), node, deposits, c.unsigned, c.signed).Unaccepted(nil), c.want)
 	}
 }
 

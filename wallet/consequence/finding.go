@@ -14,6 +14,7 @@ type Harm string
 // The harms.
 const (
 	ChainHalt           Harm = "chainHalt"
+	CommittedReserve    Harm = "committedReserve"
 	LongExpiry          Harm = "longExpiry"
 	RemovedPayee        Harm = "removedPayee"
 	ReplacedFreeze      Harm = "replacedFreeze"
@@ -24,11 +25,14 @@ const (
 	StrandedDeposits    Harm = "strandedDeposits"
 	SurvivingAllowances Harm = "survivingAllowances"
 	SurvivingChoices    Harm = "survivingChoices"
+	SurvivingHolds      Harm = "survivingHolds"
+	UnsafeKey           Harm = "unsafeKey"
 )
 
 // risks completes the sentence "The transaction could …" for every harm.
 var risks = map[Harm]string{
 	ChainHalt:           "halt the chain",
+	CommittedReserve:    "spend reserves on which customers' holds rely",
 	LongExpiry:          "be sent long after you have signed it",
 	RemovedPayee:        "pay an account that cannot spend or refund the funds",
 	ReplacedFreeze:      "replace an amount that is already frozen",
@@ -39,6 +43,8 @@ var risks = map[Harm]string{
 	StrandedDeposits:    "permanently stop deposit assets from converting",
 	SurvivingAllowances: "leave allowances usable that were granted earlier",
 	SurvivingChoices:    "leave payments going to a bank that the old keys chose",
+	SurvivingHolds:      "leave funds that should be frozen free to be captured",
+	UnsafeKey:           "make a signer of a replaced key, or of an address that has no key",
 }
 
 // Harms returns every harm, sorted by name.

@@ -11,13 +11,10 @@ import (
 	"github.com/tallystick/tallystick/wallet/clearsign"
 )
 
-// assetsPerPage is the largest page that a node serves.
-const assetsPerPage = 1000
-
 // eachAsset visits the ledger's assets until the assessment times out. The state has no index of assets by issuer.
 func (c *checker) eachAsset(visit func(wire.Asset)) error {
 	for cursor := ""; ; {
-		page, err := c.node.Assets(c.ctx, wire.Page{Limit: assetsPerPage, Cursor: cursor})
+		page, err := c.node.Assets(c.ctx, wire.Page{Limit: maxPage, Cursor: cursor})
 		if err != nil {
 			return err
 		}
@@ -93,33 +90,6 @@ func withoutIssuer(status string) string {
 
 func (c *checker) money(amount ledger.Amount, asset crypto.Address) string {
 	return clearsign.Online(c.ctx, c.node).Money(amount, asset)
-}
-
-func (c *checker) freezing(op *ledger.FreezeBalance) {
-	var holder *wire.Holder
-	c.checkHarm(ReplacedFreeze, "this replaces an amount that is already frozen", func() (err error) {
-		holder, err = c.node.Holder(c.ctx, op.Asset, op.Account)
-		if err == nil && !holder.FrozenAmount.IsZero() {
-			c.harm(ReplacedFreeze, "%s of the account's balance is already frozen, and this replaces that amount with %s.\n"+
-				"The ledger keeps one amount for each holder, so give the total of all the orders that remain in force.\n"+
-				"If you are repeating an interrupted command, the frozen amount may already include its order.",
-				c.money(holder.FrozenAmount, op.Asset), c.money(op.Amount, op.Asset))
-		}
-		return err
-	})
-	if capturable := holder == nil || !holder.Frozen; capturable && !op.Amount.IsZero() {
-		c.check("the account has held funds, which this freeze does not cover", func() error { return c.heldFunds(op) })
-	}
-}
-
-func (c *checker) heldFunds(op *ledger.FreezeBalance) error {
-	balance, err := c.node.Balance(c.ctx, op.Account, op.Asset, nil)
-	if err != nil || balance.Held.IsZero() {
-		return err
-	}
-	c.warn("this freeze does not cover the %s that the account has on hold, which can still leave by a capture.\n"+
-		"To stop captures too, run `tally asset freeze %s %s`.", c.money(balance.Held, op.Asset), op.Asset, op.Account)
-	return nil
 }
 
 // clawback points to the holds if the clawback takes the whole available balance or more.

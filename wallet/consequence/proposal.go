@@ -54,6 +54,9 @@ func (c *checker) support(change validatorChange, actions ledger.ActionList) {
 		if u, ok := action.(*ledger.ScheduleUpgradeAction); ok {
 			c.checkHarm(ChainHalt, "the validators support the upgrade", func() error { return c.upgrade(u) })
 		}
+		if r, ok := action.(*ledger.RecoverAdminAction); ok {
+			c.signers(r.Member, r.Keys)
+		}
 	}
 	for _, action := range actions {
 		if r, ok := action.(*ledger.RemoveMemberAction); ok {
