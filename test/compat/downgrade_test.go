@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -145,7 +146,8 @@ func testDowngrade(t *testing.T, old string) {
 	m.Stop(0)
 	run(old, "restore", "--check", backup+"-downgraded")
 
-	check(t, os.RemoveAll(m.Home(0).DataDir()))
+	// The node must not know of the later backup, or it refuses to start on the earlier one.
+	check(t, errors.Join(os.RemoveAll(m.Home(0).DataDir()), os.Remove(filepath.Join(home, "last-copy.json"))))
 	run(old, "restore", "--check", backup)
 	run(old, "restore", "--home", home, backup)
 	m.Start(0)
