@@ -44,6 +44,8 @@ type allowance struct {
 // allowed lists the intended changes. A change to an interface needs an upgrade step in the changelog. An entry that matches no
 // change fails the test, so recording a release ends the entries for interfaces.
 var allowed = []allowance{
+	{Commands, `tally pay --asset: the type changed from string (without a value: "") to stringArray ("")`, "the flag can be given once for each currency"},
+	{Commands, `tally pay --asset: the default changed from "" to "[]"`, "omitting the flag still selects no asset"},
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
 }
 
