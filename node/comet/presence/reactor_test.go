@@ -9,7 +9,6 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/p2p/mock"
-	gogotypes "github.com/cosmos/gogoproto/types"
 
 	"github.com/tallystick/tallystick/internal/fuzztest"
 )
