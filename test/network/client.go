@@ -15,8 +15,6 @@ import (
 
 // Client is a JSON-RPC client for one validator that returns raw results. It is safe for concurrent use.
 type Client struct {
-	APIKey string // optional; set it before the first call
-
 	url  string
 	http *http.Client
 }
@@ -133,9 +131,6 @@ func (c *Client) post(ctx context.Context, body, answer any) error {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	if c.APIKey != "" {
-		req.Header.Set("Authorization", "Bearer "+c.APIKey)
-	}
 	res, err := c.http.Do(req)
 	if err != nil {
 		return err
