@@ -28,6 +28,7 @@ func BenchmarkPages(b *testing.B) {
 	s := newBenchSite(b)
 	pages := [][2]string{{"list", "/"}, {"signer", "/?signer=" + s.account.String()}, {"text", "/?q=nobody"}, {"amount", "/?q=1.23"},
 		{"rows=1", s.addDraft(1, time.Now(), false)}, {"rows=4096", s.addDraft(ledger.MaxLegs, time.Now(), false)}}
+	lineItems := s.addLineItems()
 	for _, count := range []int{5, maxOpen + maxFinished - 1} { // a form needs the last place
 		for i := len(s.store.drafts); i < count; i++ {
 			s.addDraft(ledger.MaxLegs, time.Now().Add(-time.Duration(i)*time.Hour), i >= maxOpen-1)
@@ -38,6 +39,7 @@ func BenchmarkPages(b *testing.B) {
 		for _, rows := range []int{1, ledger.MaxLegs} {
 			s.measure(b, fmt.Sprint("upload=", rows), func(b *testing.B) { s.uploadRows(b, rows) })
 		}
+		s.measure(b, "equal-references", func(b *testing.B) { s.serve(b, httptest.NewRequest("GET", lineItems, nil), http.StatusOK) })
 		for _, keys := range []int{2, ledger.MaxAuthorityKeys} {
 			s.measure(b, fmt.Sprint("keys=", keys), func(b *testing.B) { s.changeKeys(b, keys) })
 		}
@@ -87,6 +89,18 @@ func (s *benchSite) newLegs(rows int) (legs []ledger.Leg) {
 			Amount: ledger.NewAmount(uint64(1000 + s.invoices*7919%999_983)), Reference: fmt.Sprint("INVOICE-", s.invoices)})
 	}
 	return legs
+}
+
+// addLineItems adds three drafts with 10,000 rows that have one payee and one reference. It returns the URL path of the last.
+func (s *benchSite) addLineItems() (path string) {
+	for i, rows := range []int{ledger.MaxLegs, ledger.MaxLegs, 10_000 - 2*ledger.MaxLegs} {
+		path = s.addDraft(rows, time.Now().Add(time.Duration(i-2)*duplicatePeriod), i < 2)
+		legs := s.store.drafts[crypto.Keccak256(fmt.Append(nil, s.invoices))].File.Body.Op.(*ledger.Transfer).Legs
+		for i := range legs {
+			legs[i].To, legs[i].Reference = crypto.Address{2, 19: 1}, "BILL-1"
+		}
+	}
+	return path
 }
 
 // addDraft puts a draft into the service's memory, and returns its URL path.
