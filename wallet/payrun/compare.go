@@ -143,6 +143,7 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources *sour
 	drafted := map[txLeg][]*candidate{}
 	for i, part := range parts {
 		failure = cmp.Or(failure, s.add(ctx, part.origin, map[txLeg]int{}, part.payments))
+		part.payments = s.matchable(part.payments, part.origin.before(s.review.Since))
 		added := s.addSource(part, sources)
 		if hash := part.origin.hash; hash != nil && byTransaction[*hash] == &parts[i] {
 			for _, c := range added {
@@ -171,15 +172,14 @@ func (s *search) addDrafts(ctx context.Context, parts []draftPart, sources *sour
 	return failure
 }
 
-// addSource adds the payments of a draft that can match a row to sources, and returns them.
+// addSource adds the payments of a draft to sources, and returns them.
 func (s *search) addSource(part draftPart, sources *sourceIndex) (added []*candidate) {
 	part.old = part.origin.before(s.review.Since)
 	for _, p := range part.payments {
-		if p.Leg = s.assets.canonical(p.Leg); s.canMatch(p.Leg, part.old) {
-			c := s.attribute(&candidate{p, part.origin}, sources.plan.Payer)
-			sources.add(part.source, c, false)
-			added = append(added, c)
-		}
+		p.Leg = s.assets.canonical(p.Leg)
+		c := s.attribute(&candidate{p, part.origin}, sources.plan.Payer)
+		sources.add(part.source, c, false)
+		added = append(added, c)
 	}
 	return added
 }
@@ -309,7 +309,7 @@ func (p *payerPlan) resemblances(candidates []*candidate, sources *sourceIndex) 
 		earlierRows[repeated.Row] = repeated.Earlier
 	}
 	for row := range p.Rows {
-		matches[row] = sources.matches(p.payment(row), payerOf(row))
+		matches[row] = sources.matches(row, payerOf(row))
 		r := Resemblance{Leg: p.legs[row], Matches: matches[row]}
 		m, isPaired := paired[row]
 		switch earlier, repeats := earlierRows[row]; {

@@ -123,7 +123,7 @@ func (o *oldSearch) read(ctx context.Context, fits func(*journalIndex) bool) err
 		}
 		for _, part := range parts {
 			for _, c := range s.addSource(part, o.sources) {
-				if anyAmount, equal := searchKeys(c.Leg); !needsOldFile(c.Leg) || c.countsAsOld(o.sources.firstPaid) {
+				if anyAmount, equal := searchKeys(c.Leg); c.countsAsOld(o.sources.firstPaid) {
 					o.endSearch(anyAmount)
 					o.endSearch(equal)
 				}
@@ -140,7 +140,7 @@ func (s *search) readParts(ctx context.Context, file *journalFile, old bool, rel
 	if err := ctx.Err(); err != nil {
 		return nil, false, err
 	}
-	var all, kept []draftPart
+	var all []draftPart
 	read, err := s.readIndexed(file, relevant, func(c *contents, e *entry, a *attempt) error {
 		o := origin{hash: &e.Hash, time: e.Time, started: c.Started}
 		if e.Status == Paid {
@@ -159,6 +159,7 @@ func (s *search) readParts(ctx context.Context, file *journalFile, old bool, rel
 			all = append(all, s.unresolvedPart(file, read, a))
 		}
 	}
+	kept := all[:0]
 	for _, part := range all {
 		if err := s.narrow(ctx, file.network, &part, old); err != nil {
 			return nil, true, err
@@ -192,8 +193,10 @@ func (s *search) narrow(ctx context.Context, network *ledger.Network, part *draf
 			return err
 		}
 	}
-	part.payments = slices.DeleteFunc(part.payments, func(p payment) bool { return !s.canMatch(s.assets.canonical(p.Leg), old) })
-	if len(part.payments) > 0 && part.unresolved != nil {
+	if part.unresolved != nil { // the index has already selected the other transactions
+		part.payments = s.matchable(part.payments, old)
+	}
+	if part.unresolved != nil && len(part.payments) > 0 {
 		switch o, err := s.outcomeOf(ctx, network, part.unresolved); {
 		case err != nil && !pruned(err) && !client.IsNotPermitted(err):
 			return err

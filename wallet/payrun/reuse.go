@@ -109,7 +109,7 @@ func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]ma
 		return err
 	}
 	for _, row := range open { // an equal payment is closer than a recent top-up
-		if old := sources.matches(s.payment(row), s.Payer); len(old) > 0 && (!matches[row].reused || old[0].match.evidence == beforePeriod) {
+		if old := sources.matches(row, s.Payer); len(old) > 0 && (!matches[row].reused || old[0].match.evidence == beforePeriod) {
 			matches[row] = old[0].match
 		}
 	}

@@ -70,6 +70,8 @@ type ruleKey struct {
 // ruleKeys returns the keys under which to store a payment, and those under which its matches are stored.
 func ruleKeys(p payment) (own, equal []ruleKey) {
 	stored, sought := referenceKeys(normal(p.Leg))
+	own, equal = make([]ruleKey, 0, 2*len(stored)), make([]ruleKey, 0, 2*len(sought))
+	named := hasReference(p.Leg)
 	add := func(r rule, amount ledger.Amount, invoice string) {
 		for _, key := range stored {
 			key.leg.Amount = amount
@@ -83,7 +85,7 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 	if p.invoice != "" {
 		add(byEverything, p.Amount, p.invoice)
 	}
-	if !hasReference(p.Leg) {
+	if !named {
 		key := ruleKey{rule: byAmountWithoutText, referenceKey: referenceKey{leg: p.withReference("")}}
 		if equal = append(equal, key); !p.isNamedByText() {
 			own = append(own, key)
@@ -94,7 +96,7 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 		key := ruleKey{byInvoiceText, referenceKey{leg: p.withReference("")}, p.message, p.invoice}
 		own, equal = append(own, key), append(equal, key)
 	}
-	if hasReference(p.Leg) {
+	if named {
 		add(byReference, ledger.Amount{}, "")
 	}
 	storedGarbled, soughtGarbled := garbledKeys(p.Leg)
@@ -137,10 +139,17 @@ type slot struct {
 type sourceIndex struct {
 	plan Plan
 	rows []int
-	keys map[ruleKey]map[source]keyedPayments // nil until a payment is added
+	// Both are nil until a payment is added. Each row has its keys in the order of the rules.
+	byKey map[ruleKey]*keyedSources
+	byRow map[int][]*keyedSources
 	// firstPaid is shortly before the first old payment that has a row's reference, or that a run has skipped. It is zero unless
 	// there is such a payment, which makes the file old.
 	firstPaid time.Time
+}
+
+type keyedSources struct {
+	rule    rule
+	sources map[source]keyedPayments
 }
 
 type keyedPayments struct {
@@ -150,28 +159,37 @@ type keyedPayments struct {
 
 // add adds a payment. isCopy means that the source already has another version of it, so that it does not count again.
 func (x *sourceIndex) add(s source, c *candidate, isCopy bool) {
-	if x.keys == nil {
-		x.keys = map[ruleKey]map[source]keyedPayments{}
-		for _, row := range x.rows {
-			_, keys := ruleKeys(x.plan.payment(row))
-			for _, key := range keys {
-				x.keys[key] = map[source]keyedPayments{}
-			}
-		}
+	if x.byKey == nil {
+		x.indexRows()
 	}
 	keys, _ := ruleKeys(c.payment)
 	for _, key := range keys {
-		sources := x.keys[key]
-		known := sources[s]
-		if sources == nil || isCopy && known.count > 0 {
+		keyed := x.byKey[key]
+		if keyed == nil || isCopy && keyed.sources[s].count > 0 {
 			continue
 		}
+		known := keyed.sources[s]
 		if known.latest == nil || s.old && known.latest.unixTime() < c.unixTime() {
 			known.latest = c
 		}
-		sources[s] = keyedPayments{known.latest, known.count + 1}
+		keyed.sources[s] = keyedPayments{known.latest, known.count + 1}
 		if began := c.began(); s.old && (key.rule == byReference || c.skipped) && (x.firstPaid.IsZero() || began.Before(x.firstPaid)) {
 			x.firstPaid = began
+		}
+	}
+}
+
+func (x *sourceIndex) indexRows() {
+	x.byKey, x.byRow = make(map[ruleKey]*keyedSources, 6*len(x.rows)), make(map[int][]*keyedSources, len(x.rows))
+	for _, row := range x.rows {
+		_, keys := ruleKeys(x.plan.payment(row))
+		for _, key := range keys {
+			keyed := x.byKey[key]
+			if keyed == nil {
+				keyed = &keyedSources{key.rule, map[source]keyedPayments{}}
+				x.byKey[key] = keyed
+			}
+			x.byRow[row] = append(x.byRow[row], keyed)
 		}
 	}
 }
@@ -185,28 +203,23 @@ func (o origin) began() time.Time {
 	return at.Add(-clockMargin)
 }
 
-// countsAsOld reports whether a payment from before the period can match a row that no reference identifies.
+// countsAsOld reports whether a payment from before the period counts, because the file had been paid by then.
 func (o origin) countsAsOld(firstPaid time.Time) bool {
 	return !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
 }
 
 // matches returns all the matches of a row that an account pays. The closest come first, and then the latest.
-func (x *sourceIndex) matches(row payment, from crypto.Address) (matches []Match) {
-	if x.keys == nil {
-		return nil
-	}
+func (x *sourceIndex) matches(index int, from crypto.Address) (matches []Match) {
 	type found struct {
 		source
 		match
 		count int
 	}
-	bySlot := map[slot]found{}
-	_, keys := ruleKeys(row)
-	for _, key := range keys {
-		for s, payments := range x.keys[key] {
-			m, applies := key.rule.match(row, payments.latest, s.old)
-			identified := hasReference(row.Leg) && key.rule != byGarbledReference
-			if !applies || s.old && !identified && !m.countsAsOld(x.firstPaid) {
+	row, bySlot := x.plan.payment(index), map[slot]found{}
+	for _, keyed := range x.byRow[index] {
+		for s, payments := range keyed.sources {
+			m, applies := keyed.rule.match(row, payments.latest, s.old)
+			if !applies || s.old && !m.countsAsOld(x.firstPaid) {
 				continue
 			}
 			if other, exists := bySlot[s.slot]; !exists || s.precedes(other.source) {
@@ -246,12 +259,14 @@ func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool)
 	return match{candidate: c, evidence: sameReference}, true
 }
 
-// canMatch reports whether a rule or a warning can apply to a leg. It excludes most of the payrolls from before the period.
-func (s *search) canMatch(leg ledger.Leg, old bool) bool {
-	if old && !needsOldFile(leg) {
-		return s.references().find(payment{Leg: leg}, anyAmount) != nil
-	}
-	return s.resembles(leg)
+// matchable returns the payments to which a rule or a warning can apply. It omits most of the payrolls from before the period.
+func (s *search) matchable(payments []payment, old bool) []payment {
+	return slices.DeleteFunc(slices.Clone(payments), func(p payment) bool {
+		if p.Leg = s.assets.canonical(p.Leg); old && !needsOldFile(p.Leg) {
+			return s.references().find(p, anyAmount) == nil
+		}
+		return !s.resembles(p.Leg)
+	})
 }
 
 // distance orders matches: duplicates, conflicts, equal payments before the period, and then the other reuses.
