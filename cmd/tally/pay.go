@@ -52,9 +52,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	if p.repeated, err = plan.RepeatedRows(ctx, p.node); err != nil {
 		return err
 	}
-	if err := p.checkControls(ctx, plan); err != nil {
-		return err
-	}
+	p.rejectRepeatsIfStrict()
 	if len(p.file.Problems) > 0 {
 		return p.rejectFile(ctx, plan)
 	}

@@ -9,14 +9,13 @@ import (
 
 // This file has the checks of a payment file that work with any layout: --expect-total, and --strict for repeated rows.
 
-// checkControls adds the violations of --strict to the file's problems.
-func (p *payCommand) checkControls(context.Context, payrun.Plan) error {
+// rejectRepeatsIfStrict adds the violations of --strict to the file's problems.
+func (p *payCommand) rejectRepeatsIfStrict() {
 	if p.flags.strict {
 		for _, r := range p.repeated {
 			p.file.Problems = append(p.file.Problems, r.Problem(p.file.Rows))
 		}
 	}
-	return nil
 }
 
 // checkOpenedRun asks a new run's questions, and applies --expect-total. A resumed run keeps the assets of its journal.
