@@ -136,7 +136,11 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 	if err := checkMangled(cells[columnReference]); err != nil {
 		r.file.Doubts = append(r.file.Doubts, csvfile.Problem{Line: row.Line, Cause: err.Error()})
 	}
-	return Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
+	read := Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
+	if name := cmp.Or(cells[columnAsset], cells[columnCurrency]); !asset.Reserve.IsZero() {
+		read.NamesDeposit = strings.EqualFold(name, asset.Symbol) || strings.EqualFold(name, asset.Address.String())
+	}
+	return read
 }
 
 func (r *reader) rowAsset(cells []string, amountUnit, headerUnit string) (Asset, error) {

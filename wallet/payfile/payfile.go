@@ -102,6 +102,8 @@ type Row struct {
 	Reference string
 	// Invoice is the digest of the text that describes the payment, or empty. It is never sent to the ledger.
 	Invoice string
+	// NamesDeposit reports that the row names its deposit asset, and not only a currency.
+	NamesDeposit bool
 }
 
 // digest returns a short hash of a text that ignores its spelling. It is empty if the text has no letters or digits.
