@@ -146,6 +146,17 @@ func TestWrongEncodingErrorSuggestsOnlyAFlagThatLiftsIt(t *testing.T) {
 	}
 }
 
+func TestLongerPeriodIsSuggestedOnlyIfItWouldSkipEveryListedRow(t *testing.T) {
+	equal, raised := payrun.Reuse{EqualAt: time.Now()}, payrun.Reuse{}
+	for want, reused := range map[bool][]payrun.Reuse{true: {equal, equal}, false: {equal, raised}} {
+		p := &payCommand{flags: &payFlags{}, run: &payrun.Run{}}
+		hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseReused, Open: 3, Reused: reused})).hint
+		if strings.Contains(hint, "to pay 1 row and skip 2") != want || !strings.HasSuffix(hint, "add --recurring to pay all 3 rows") {
+			t.Errorf("%+v: %s", reused, hint)
+		}
+	}
+}
+
 func TestDraftErrorDoesNotSendTheUserBetweenTwoNonces(t *testing.T) {
 	p := &payCommand{flags: &payFlags{sendFlags: &sendFlags{out: "-"}}, run: &payrun.Run{}}
 	hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseDrafts, Drafts: []ledger.Nonce{9}, Replacing: true})).hint

@@ -33,23 +33,20 @@ func unfinishedRunFailure(run *payrun.Run) error {
 	return &failure{code: exitDuplicates, name: "unfinishedRun",
 		err: fmt.Errorf("a run of %s began on %s and is unfinished, with at least %d of %s paid",
 			rows, run.Started.Format(time.DateOnly), count[payrun.Paid], countOf(len(run.Rows), "row")),
-		hint: fmt.Sprintf("add --resume to finish that run by paying at most %s, or --restart to pay %s if the file is a new set of payments",
-			countOf(len(run.Rows)-count[payrun.Paid]-count[payrun.Skipped], "row"), allRows(len(run.Rows)))}
+		hint: fmt.Sprintf("add --resume to finish that run by paying at most %s, or --restart to pay at most %d if the file is a new set of payments",
+			countOf(len(run.Rows)-count[payrun.Paid]-count[payrun.Skipped], "row"), len(run.Rows))}
 }
 
 // toPay completes the advice to use some flags, which would skip this number of the open rows and pay the others.
 func toPay(review *payrun.Review, skipped int) string {
-	if skipped == 0 {
-		return " to pay " + allRows(review.Open)
+	switch rows := countOf(review.Open-skipped, "row"); {
+	case skipped > 0:
+		return fmt.Sprintf(" to pay %s and skip %d", rows, skipped)
+	case review.Open > 1:
+		return " to pay all " + rows
+	default:
+		return " to pay " + rows
 	}
-	return fmt.Sprintf(" to pay %s and skip %d", countOf(review.Open-skipped, "row"), skipped)
-}
-
-func allRows(count int) string {
-	if count == 1 {
-		return "1 row"
-	}
-	return "all " + countOf(count, "row")
 }
 
 // skips returns the number of open rows that the flags of toSkip would skip.
@@ -98,7 +95,7 @@ func (f *payFlags) duplicatesHint(review *payrun.Review) string {
 	hint := "an interrupted run that began on " + describe.UTC(uint64(review.Unfinished.Unix())) + " has paid or signed some of these rows; " +
 		f.toSkipRows(review)
 	if !f.recent(review.Unfinished) {
-		hint += ", or add --restart" + toPay(review, 0) + " if the file is a new set of payments"
+		hint += ", or add --restart to pay at most " + countOf(review.Open, "row") + " if the file is a new set of payments"
 	}
 	return hint
 }
@@ -175,39 +172,39 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 	switch last := lastPaid(review); {
 	case review.Matches > 0 && !p.flags.skip:
 		message += fmt.Sprintf(", and a matching payment exists for %d more", review.Matches)
-		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review) + appendedHint(review))
+		hint = p.repeatsFirst(hint + p.flags.reusedAndEqualHint(review) + p.appendedHint(review))
 	case hasGarbledRows(review):
 		hint += "; give a new reference to each listed row that is a new payment"
 		if review.Matches == 0 && !p.run.Resumed {
 			hint += ", or, only if every row is new, use --repeat-duplicates without --skip-duplicates for this run" + toPay(review, 0)
 		}
-		hint += appendedHint(review)
+		hint += p.appendedHint(review)
 	case !last.IsZero() && !p.flags.skip: // with that flag, the file probably keeps its paid rows
 		hint = "this file's references were last paid on " + describe.UTC(uint64(last.Unix())) + ", so pay only a difference that is still owed, " +
 			"under a new reference; only if the rows are a new period's payments, such as wages or rent, " + recurring
 	default:
-		hint += appendedHint(review) + "; only if the listed rows are a new period's payments, such as wages or rent, " + recurring
+		hint += p.appendedHint(review) + "; only if the listed rows are a new period's payments, such as wages or rent, " + recurring
 	}
 	return &failure{code: exitDuplicates, name: "reusedReference", err: errors.New(message + sentNothing), hint: p.draftFirst(review, hint)}
 }
 
 // lastPaid returns the time of the latest payment of a reused reference. It is zero unless each open row is known to reuse one.
 func lastPaid(review *payrun.Review) time.Time {
-	if len(review.Reused) < review.Open || slices.ContainsFunc(review.Reused, func(r payrun.Reuse) bool { return r.PaidAt.IsZero() }) {
+	if len(review.Reused) < review.Open || slices.ContainsFunc(review.Reused, func(r payrun.Reuse) bool { return r.LastPaid.IsZero() }) {
 		return time.Time{}
 	}
-	return slices.MaxFunc(review.Reused, func(a, b payrun.Reuse) int { return a.PaidAt.Compare(b.PaidAt) }).PaidAt
+	return slices.MaxFunc(review.Reused, func(a, b payrun.Reuse) int { return a.LastPaid.Compare(b.LastPaid) }).LastPaid
 }
 
-// appendedHint continues a hint if a longer period would skip some of the rows that reuse a reference.
-func appendedHint(review *payrun.Review) string {
-	old := slices.DeleteFunc(slices.Clone(review.Reused), func(r payrun.Reuse) bool { return !r.Old })
-	if len(old) == 0 {
+// appendedHint continues a hint if a longer period would skip all the rows that reuse a reference. One payment skips only one
+// of two repeated rows.
+func (p *payCommand) appendedHint(review *payrun.Review) string {
+	oldest := slices.MinFunc(review.Reused, func(a, b payrun.Reuse) int { return a.EqualAt.Compare(b.EqualAt) }).EqualAt
+	if oldest.IsZero() || len(p.repeated) > 0 {
 		return ""
 	}
-	oldest := slices.MinFunc(old, func(a, b payrun.Reuse) int { return a.PaidAt.Compare(b.PaidAt) })
-	return "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest.PaidAt) +
-		toPay(review, review.Matches+len(old)) + ", or a period that is as long as you will use the file"
+	return "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest) +
+		toPay(review, review.Matches+len(review.Reused)) + ", or a period that is as long as you will use the file"
 }
 
 // hasGarbledRows reports whether the run would stop at a reused reference even with --recurring.

@@ -66,8 +66,9 @@ const day = 24 * time.Hour
 type pastPayment struct {
 	payRow
 	age       time.Duration
-	journaled bool // whether one of the machine's journals records it
-	skipped   bool // whether that includes the journal of a run that skipped it
+	journaled bool          // whether one of the machine's journals records it
+	skipped   bool          // whether that includes the journal of a run that skipped it
+	skippedAt time.Duration // its age when the last such run began
 }
 
 // payModel is a reference model of the documented rules, if no run is unfinished. It works on the generator's description of
@@ -89,7 +90,7 @@ func (m *payModel) run(s payStep) (exit int, stopped []payRow) {
 	for _, p := range m.history {
 		p.age += s.wait
 		if s.losesJournals {
-			p.journaled, p.skipped, p.text, p.message = false, false, "", ""
+			p.journaled, p.skipped, p.skippedAt, p.text, p.message = false, false, 0, "", ""
 		}
 	}
 	switch {
@@ -115,7 +116,7 @@ func (m *payModel) run(s payStep) (exit int, stopped []payRow) {
 	}
 	for i, v := range verdicts {
 		if v == skipsRow {
-			matches[i].journaled, matches[i].skipped = true, true
+			matches[i].journaled, matches[i].skipped, matches[i].skippedAt = true, true, matches[i].age
 		} else {
 			m.history = slices.Insert(m.history, 0, &pastPayment{payRow: s.file.rows[i], journaled: true})
 		}
@@ -166,7 +167,9 @@ func paysAgain(s payStep, row payRow, recent, old []*pastPayment) bool {
 			slices.ContainsFunc(old, func(p *pastPayment) bool { return row.sharesReference(p.payRow) })
 	}
 	age, isOld := fileAge(s, old)
-	return isOld && slices.ContainsFunc(old, func(p *pastPayment) bool { return row.equalsWithoutReference(p.payRow) && p.age <= age+time.Hour })
+	return isOld && slices.ContainsFunc(old, func(p *pastPayment) bool {
+		return row.equalsWithoutReference(p.payRow) && p.age-p.skippedAt <= age+time.Hour
+	})
 }
 
 // fileAge returns the age of the first payment which shows that a file is old. A run takes no time in the model.

@@ -25,7 +25,6 @@ type Journals struct {
 
 // RecordDraft writes the journal of a draft that has all the rows of a plan, and that Compare has checked.
 func RecordDraft(node Node, dir string, plan Plan, body ledger.Body) error {
-	plan.KeepAssets = true
 	r, err := Open(node, dir, plan)
 	if err != nil {
 		return err

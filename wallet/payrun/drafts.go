@@ -20,12 +20,12 @@ func (e *DraftError) Unwrap() error { return ErrUndecided }
 // payments, so that last week's equal wage does not hide this week's draft.
 func (s *search) draftNonces(rows []int) (nonces []ledger.Nonce) {
 	drafts := slices.DeleteFunc(slices.Clone(s.candidates), func(c *candidate) bool { return c.nonce == nil })
-	matches := pair(s.Plan, rows, drafts, Stop)
-	matchOtherAmounts(s.Plan, rows, drafts, matches)
-	matchGarbled(s.Plan, rows, drafts, matches)
-	for _, m := range matches {
-		if m.evidence != sameAmount || m.reused {
+	paired, reuses := pair(s.Plan, rows, drafts, Stop), s.reuseIndex(rows, drafts)
+	for _, row := range rows {
+		if m, found := paired[row]; found && m.evidence < sameAmount {
 			nonces = append(nonces, *m.nonce)
+		} else if all := reuses.matches(row, s.Payer); len(all) > 0 {
+			nonces = append(nonces, *all[0].LostNonce)
 		}
 	}
 	slices.Sort(nonces)

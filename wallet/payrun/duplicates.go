@@ -34,11 +34,9 @@ type search struct {
 
 	sender crypto.Address // of the rows' transactions
 	rows   int            // the number of rows
-	// These are sets of the rows' legs. Each is built on first use.
-	withoutReference, identical func() map[ledger.Leg]bool
-	// references has the rows, and is also built on first use.
-	references func() referenceIndex
-	// These select at least the payments that resemble a row, on the node and in a journalIndex. They are built in the same way.
+	// These describe the rows, and are built on first use. identical has their legs. The others select at least the payments that
+	// resemble a row, on the node and in a journal.
+	identical    func() map[ledger.Leg]bool
 	filter       func() client.DebitFilter
 	fingerprints func() map[fingerprint]bool
 
@@ -56,25 +54,14 @@ type search struct {
 }
 
 func newSearch(r *Run, rows []int, o ReviewOptions, status *wire.Status, review *Review) *search {
-	setOf := func(form func(payment) ledger.Leg) func() map[ledger.Leg]bool {
-		return sync.OnceValue(func() map[ledger.Leg]bool {
-			set := make(map[ledger.Leg]bool, len(rows))
-			for _, row := range rows {
-				set[form(r.payment(row))] = true
-			}
-			return set
-		})
-	}
 	s := &search{Run: r, options: o, status: status, review: review, sender: r.Sender(), rows: len(rows),
-		withoutReference: setOf(func(p payment) ledger.Leg { return p.withReference("") }),
-		identical:        setOf(func(p payment) ledger.Leg { return normal(p.Leg) }),
-		own:              map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
-	s.references = sync.OnceValue(func() referenceIndex {
-		index := make(referenceIndex, len(rows))
+		own: map[crypto.Hash]bool{}, counted: map[txLeg]int{}}
+	s.identical = sync.OnceValue(func() map[ledger.Leg]bool {
+		set := make(map[ledger.Leg]bool, len(rows))
 		for _, row := range rows {
-			index.add(&candidate{payment: r.payment(row)})
+			set[normal(r.payment(row).Leg)] = true
 		}
-		return index
+		return set
 	})
 	s.filter = sync.OnceValue(func() client.DebitFilter { return client.DebitFilter{Payees: r.payees(), Sieve: r.sieveOf(rows)} })
 	s.fingerprints = sync.OnceValue(func() map[fingerprint]bool { return r.fingerprintsOf(rows) })
@@ -131,10 +118,13 @@ func (s *search) readCommitted(ctx context.Context) error {
 	return s.readDebits(ctx)
 }
 
-// resembles reports whether a row has the payee and asset of a leg, and also its amount or its reference.
-func (s *search) resembles(leg ledger.Leg) bool {
-	p := payment{Leg: leg}
-	return s.withoutReference()[p.withReference("")] || s.references().find(p, anyAmount) != nil
+// resembles reports whether a row has the payee of a leg, and also its amount or its reference.
+func (s *search) resembles(leg ledger.Leg) bool { return s.hasAmountOf(leg) || s.hasReferenceOf(leg) }
+
+func (s *search) hasAmountOf(leg ledger.Leg) bool { return s.fingerprints()[amountFingerprint(leg)] }
+
+func (s *search) hasReferenceOf(leg ledger.Leg) bool {
+	return slices.ContainsFunc(referenceFingerprints(leg), func(f fingerprint) bool { return s.fingerprints()[f] })
 }
 
 // sieveOf returns a sieve that passes at least the legs that resemble the given rows. It has both forms in which
@@ -251,7 +241,7 @@ func (s *search) readJournal(ctx context.Context, run *otherRun) error {
 	if run.old || s.isEarlier(run.network) {
 		return nil
 	}
-	if err := s.checkHistory(ctx, s.status, run.path, read.lastPaid); !client.IsNotPermitted(err) {
+	if err := s.checkHistory(ctx, run.path, read.lastPaid); !client.IsNotPermitted(err) {
 		return err
 	}
 	return nil // the API key cannot read another sender's transaction

@@ -11,27 +11,8 @@ import (
 )
 
 // A reference that is read as Windows-1252 by mistake changes only outside ASCII: Łódź-1 becomes £ódŸ-1, and Müller in UTF-8
-// becomes MÃ¼ller. Either the row or the earlier payment can be the garbled one.
-
-// matchGarbled marks the rows that repeat a payment in that way. That is no proof, so the row stops the run and is never skipped.
-func matchGarbled(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
-	index := map[ledger.Leg]*candidate{}
-	for _, c := range candidates {
-		own, _ := garbledKeys(c.Leg)
-		for _, key := range own {
-			index[key] = c
-		}
-	}
-	for _, i := range undecided(rows, matches) {
-		row := plan.payment(i).Leg
-		_, equal := garbledKeys(row)
-		for _, key := range equal {
-			if c := index[key]; c != nil && c.Reference != row.Reference {
-				matches[i] = match{candidate: c, evidence: sameAmount, reused: true}
-			}
-		}
-	}
-}
+// becomes MÃ¼ller. Either the row or the earlier payment can be the garbled one. Such a match is no proof, so
+// the row stops the run and is never skipped.
 
 // canBeGarbled reports whether a leg's reference has a character outside ASCII.
 func canBeGarbled(leg ledger.Leg) bool {

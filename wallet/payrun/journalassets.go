@@ -13,7 +13,7 @@ import (
 
 // adoptJournalAssets changes rows to their reserve asset, if that gives the plan of an unfinished run.
 func (r *Run) adoptJournalAssets() error {
-	if r.KeepAssets || !slices.ContainsFunc(r.Rows, hasDepositAsset) {
+	if !slices.ContainsFunc(r.Rows, hasDepositAsset) {
 		return nil
 	}
 	if _, err := os.Stat(r.journal.path); err == nil {
@@ -42,11 +42,12 @@ func (r *Run) adoptJournalAssets() error {
 
 func hasDepositAsset(row payfile.Row) bool { return !row.Asset.Reserve.IsZero() }
 
-// inAssetsOf returns the plan with each row in its reserve asset, unless a journal's header has that row unchanged.
+// inAssetsOf returns the plan with each row in its reserve asset, unless the row names its asset, or a journal's
+// header has the row unchanged.
 func (p Plan) inAssetsOf(h *header) Plan {
 	p.Rows = slices.Clone(p.Rows)
 	for i, row := range p.Rows[:min(len(p.Rows), len(h.Rows))] {
-		if hasDepositAsset(row) && h.Rows[i].Leg != legDigest(p.leg(i)) {
+		if hasDepositAsset(row) && !row.NamesDeposit && h.Rows[i].Leg != legDigest(p.leg(i)) {
 			p.Rows[i].Asset = payfile.Asset{Address: row.Asset.Reserve, Symbol: row.Asset.ReserveSymbol, Decimals: row.Asset.Decimals}
 		}
 	}

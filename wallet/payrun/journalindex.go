@@ -71,6 +71,11 @@ func equalFingerprint(leg ledger.Leg) fingerprint {
 	return fingerprintOf(leg, leg.Amount.String()+"="+compact(masked(leg, removed).Reference))
 }
 
+// amountFingerprint is shared by the payments of one amount, whatever their references.
+func amountFingerprint(leg ledger.Leg) fingerprint {
+	return fingerprintOf(leg, leg.Amount.String()+"=")
+}
+
 // skippedFingerprint is shared by equal payments without a reference, if a run has skipped them.
 func skippedFingerprint(leg ledger.Leg) fingerprint {
 	return fingerprintOf(leg, leg.Amount.String()+"!")
@@ -78,7 +83,7 @@ func skippedFingerprint(leg ledger.Leg) fingerprint {
 
 // allFingerprints returns the fingerprints under which a leg is indexed. A payment that resembles a row shares one with it.
 func allFingerprints(leg ledger.Leg, skipped bool) []fingerprint {
-	amount := equalFingerprint(payment{Leg: leg}.withReference(""))
+	amount := amountFingerprint(leg)
 	if list := referenceFingerprints(leg); list != nil {
 		return append(list, amount, equalFingerprint(leg))
 	} else if skipped {
@@ -100,7 +105,7 @@ func (p Plan) fingerprintsOf(rows []int) map[fingerprint]bool {
 
 // journalIndex locates the payments of a journal that have not failed.
 type journalIndex struct {
-	earliest, latest int64 // Unix times that enclose the start of the run, and every time at which a payment can have been made
+	earliest, latest int64 // Unix times that enclose every time at which a payment can have been made or skipped
 	entries          []indexEntry
 }
 
@@ -163,6 +168,7 @@ func indexJournal(file *journalFile, visit entryVisitor) (*contents, *journalInd
 			lastPaid = indexEntry{alwaysRead, uint32(signedAt[e.Hash]), uint32(c.size)}
 		case e.Status == Skipped && e.Leg != nil:
 			x.add(c.size, c.size, int64(e.Time), true, *e.Leg)
+			x.latest = max(x.latest, c.Started.Unix())
 		}
 		return visit(c, e, a)
 	})

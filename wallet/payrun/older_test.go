@@ -43,7 +43,7 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 	grown := o.plan("inv 01", "", "by hand", "11-2", "INV-2", "-")
 	o.wantReused(grown, skip)
 	o.age()
-	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].PaidAt.Unix() != 1 || !review.Reused[0].Old {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].EqualAt.Unix() != 1 {
 		t.Errorf("%+v", review)
 	}
 	o.wantReused(o.plan("by hand"), skip, 0) // the cache includes skipped rows
@@ -53,7 +53,7 @@ func TestReferencePaidBeforeThePeriodStopsTheRun(t *testing.T) {
 		t.Errorf("a longer period does not skip the rows: %+v", review)
 	}
 	grown.Rows[0].Amount = ledger.NewAmount(2)
-	if review := o.wantReused(grown, skip, 0, 1, 2, 5); review.Reused[0].Old {
+	if review := o.wantReused(grown, skip, 0, 1, 2, 5); !review.Reused[0].EqualAt.IsZero() {
 		t.Errorf("a longer period cannot skip a corrected amount: %+v", review)
 	}
 	grown.Rows[0].To[1]++

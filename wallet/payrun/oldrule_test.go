@@ -1,6 +1,7 @@
 package payrun
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -176,10 +177,41 @@ func TestOldFileIsCheckedBackToItsFirstPaymentWhateverTheOrderOfTheJournals(t *t
 	}}
 	o.dir = a.writeJournals(false)
 	review := o.wantReused(withAmounts(o.plan("INV-1", "", ""), 50, 2, 3), ReviewOptions{Period: testPeriod}, 0, 1)
-	if got := review.Reused[0].PaidAt; got.Unix() != ago(2).Unix() {
+	if got := review.Reused[0].LastPaid; got.Unix() != ago(2).Unix() {
 		t.Errorf("the invoice is reported as paid on %s, which is not its latest payment", got)
 	}
 	if files := must(filepath.Glob(filepath.Join(o.dir, "*", cacheDirectory, "*"))); len(files) != len(a.runs) {
 		t.Errorf("the cache has %d files", len(files))
+	}
+}
+
+func TestOldFileListsTheRowsThatItsFirstRunSkipped(t *testing.T) {
+	o := newOffice(t)
+	file := withAmounts(o.plan("", "INV-1"), 2, 50)
+	o.pay(withAmounts(o.plan(""), 2), Stop, map[Status]int{Paid: 1})
+	o.pay(file, Skip, map[Status]int{Skipped: 1, Paid: 1})
+	o.age()
+	for _, path := range must(filepath.Glob(filepath.Join(o.dir, "*", "*"+journalSuffix))) { // only the invoice is paid when its run begins
+		lines := bytes.SplitAfter(must(os.ReadFile(path)), []byte("\n"))
+		for i, line := range lines {
+			if bytes.Contains(line, []byte(`"rows":[1]`)) {
+				lines[i] = journalTime.ReplaceAll(line, fmt.Appendf(nil, `"time":%d`, time.Now().AddDate(-1, 0, 0).Unix()))
+			}
+		}
+		must(0, os.WriteFile(path, bytes.Join(lines, nil), 0o600))
+	}
+	for range 2 { // without and with the cache
+		o.wantReused(file, ReviewOptions{Period: time.Hour}, 0, 1)
+	}
+}
+
+func TestReuseGivesTheLatestPaymentAlthoughAnOlderOneIsEqual(t *testing.T) {
+	o := newOffice(t)
+	o.pay(o.plan("Rent"), Stop, map[Status]int{Paid: 1})
+	o.age()
+	o.pay(withAmounts(o.plan("Rent"), 2), Repeat, map[Status]int{Paid: 1})
+	r := o.wantReused(o.plan("Rent"), ReviewOptions{Period: time.Hour}, 0).Reused[0]
+	if r.EqualAt.Unix() != 1 || r.LastPaid.Before(time.Now().AddDate(0, 0, -1)) {
+		t.Errorf("%+v", r)
 	}
 }

@@ -112,8 +112,9 @@ func (e evidence) isConflict() bool { return e == otherInvoice || e == sameInvoi
 type match struct {
 	*candidate
 	evidence evidence
-	later    bool // the user's decision to repeat payments was made before this one
-	reused   bool // the row is a Reuse
+	later    bool   // the user's decision to repeat payments was made before this one
+	lastPaid uint64 // the block time of the row's latest match in a sourceIndex; 0 if none has been paid
+	reused   bool   // the row is a Reuse
 }
 
 // describe returns a sentence about the payment that the given row may repeat.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -16,123 +17,83 @@ import (
 // file is one if it has an equal payment since that file was first paid.
 type Reuse struct {
 	Row int
-	// PaidAt is the time of the earlier payment, or zero if its outcome is unknown.
-	PaidAt time.Time
-	// Old reports that the payment is equal, and is known to be from before the period. A longer period makes the row a duplicate.
-	Old bool
+	// EqualAt is the time of the earlier payment if that has the row's amount and is before the period, and otherwise zero.
+	EqualAt time.Time
+	// LastPaid is the time of the latest payment that the row may repeat, or zero if none is known to have been made.
+	LastPaid time.Time
 	// Garbled reports that the references differ by a wrong encoding, which ReviewOptions.Recurring does not allow.
 	Garbled bool
 }
 
-// referenceIndex finds payments by their payee, asset and reference. It keeps the first two amounts for each key, because
-// one of them differs from any row's.
-type referenceIndex map[referenceKey][]*candidate
-
-func (x referenceIndex) add(c *candidate) {
-	if !hasReference(c.Leg) {
-		return
+func (m match) reuse(row int) Reuse {
+	r := Reuse{Row: row, Garbled: m.evidence == sameAmount}
+	if m.evidence == beforePeriod && !m.pending() {
+		r.EqualAt = time.Unix(int64(m.time), 0)
 	}
-	own, _ := referenceKeys(c.withoutAmount())
-	for _, key := range own {
-		if list := x[key]; len(list) == 0 || len(list) == 1 && list[0].Amount != c.Amount {
-			x[key] = append(list, c)
-		}
+	if m.lastPaid != 0 {
+		r.LastPaid = time.Unix(int64(m.lastPaid), 0)
 	}
+	return r
 }
 
-// find returns a payment that has the row's payee, asset and reference, and fits. It returns nil if there is none.
-func (x referenceIndex) find(row payment, fits func(*candidate) bool) *candidate {
-	if len(x) == 0 || !hasReference(row.Leg) {
-		return nil
-	}
-	_, equal := referenceKeys(row.withoutAmount())
-	for _, key := range equal {
-		if i := slices.IndexFunc(x[key], fits); i >= 0 {
-			return x[key][i]
-		}
-	}
-	return nil
-}
-
-func anyAmount(*candidate) bool { return true }
-
-// matchOtherAmounts marks the rows that reuse the reference of a candidate with another amount. Unlike a duplicate, such a row
-// does not use up its payment, and the payment can already have a duplicate.
-func matchOtherAmounts(plan Plan, rows []int, candidates []*candidate, matches map[int]match) {
-	index := referenceIndex{}
+// reuseIndex returns a sourceIndex in which rows find the candidates whose references they reuse. Unlike a duplicate, such a row
+// does not use up its payment. Each journal is one source, and so is the node, so that a row has few matches.
+func (s *search) reuseIndex(rows []int, candidates []*candidate) *sourceIndex {
+	x := &sourceIndex{plan: s.Plan, rows: rows, onlyReuses: true}
 	for _, c := range candidates {
-		index.add(c)
-	}
-	for _, i := range undecided(rows, matches) {
-		row := plan.payment(i)
-		if c := index.find(row, func(c *candidate) bool { return c.Amount != row.Amount }); c != nil {
-			matches[i] = match{candidate: c, evidence: otherAmount, reused: true}
+		id := crypto.Hash{1}
+		if c.run != nil {
+			id = crypto.Keccak256([]byte(c.run.path))
 		}
+		x.add(source{id: id, slot: slot{id: id}}, c, false)
 	}
-}
-
-// undecided returns the rows that are at most suspects.
-func undecided(rows []int, matches map[int]match) []int {
-	return slices.DeleteFunc(slices.Clone(rows), func(row int) bool {
-		m, found := matches[row]
-		return found && (m.evidence < sameAmount || m.reused)
-	})
+	return x
 }
 
 // matchReused marks those of the given rows that reuse a reference, unless the user expects that.
 func (s *search) matchReused(ctx context.Context, rows []int, matches map[int]match) error {
-	if s.options.OnDuplicate.repeats() {
-		return nil
-	}
-	if s.options.Recurring {
-		matchGarbled(s.Plan, rows, s.candidates, matches) // such a row is an equal payment within the period
-		return nil
-	}
-	interrupted := s.rowsOfUnfinishedRuns()
-	var continued, others []int
-	for _, row := range rows {
-		if len(interrupted) > 0 && slices.ContainsFunc(s.assets.digests(s.leg(row)), func(d string) bool { return interrupted[d] }) {
-			continued = append(continued, row)
-		} else {
-			others = append(others, row)
-		}
-	}
+	isDecided := func(row int) bool { return matches[row].candidate != nil && matches[row].evidence < sameAmount }
 	// The edited file of an unfinished run must finish. Of that run's rows, only the unpaid references are checked again, and not
 	// against its own payments, which can be other line items of one bill.
-	continued = slices.DeleteFunc(undecided(continued, matches), func(row int) bool { return !hasReference(s.leg(row)) })
-	matchGarbled(s.Plan, others, s.candidates, matches)
-	sources := &sourceIndex{plan: s.Plan, rows: slices.Concat(continued, others)}
-	open := undecided(sources.rows, matches)
-	matchOtherAmounts(s.Plan, continued, slices.DeleteFunc(slices.Clone(s.candidates), (*candidate).unfinished), matches)
-	matchOtherAmounts(s.Plan, others, s.candidates, matches)
-	if err := searchOld(ctx, []*search{s}, sources, open); err != nil {
-		return err
+	runsOf := s.unfinishedRunsOf(rows)
+	rows = slices.DeleteFunc(slices.Clone(rows), func(row int) bool { return runsOf[row] != nil && (isDecided(row) || !hasReference(s.leg(row))) })
+	open := slices.DeleteFunc(slices.Clone(rows), isDecided)
+	if len(open) == 0 || s.options.OnDuplicate.repeats() {
+		return nil
 	}
-	for _, row := range open { // an equal payment is closer than a recent top-up
-		if old := sources.matches(row, s.Payer); len(old) > 0 && (!matches[row].reused || old[0].match.evidence == beforePeriod) {
-			matches[row] = old[0].match
+	sources := s.reuseIndex(rows, s.candidates)
+	if !s.options.Recurring {
+		if err := searchOld(ctx, []*search{s}, sources, open); err != nil {
+			return err
+		}
+	}
+	for _, row := range open {
+		for _, m := range sources.matches(row, s.Payer) {
+			isEqual := m.match.evidence == sameAmount // and within the period, but garbled
+			if !slices.Contains(runsOf[row], m.match.run) && (isEqual || !s.options.Recurring) {
+				matches[row] = m.match
+				break
+			}
 		}
 	}
 	return nil
 }
 
-// rowsOfUnfinishedRuns returns the leg digests of the rows of the payer's other unfinished runs.
-func (s *search) rowsOfUnfinishedRuns() map[string]bool {
-	digests := map[string]bool{}
+// unfinishedRunsOf returns the payer's other unfinished runs that have each row.
+func (s *search) unfinishedRunsOf(rows []int) map[int][]*otherRun {
+	runsOf := map[int][]*otherRun{}
 	for _, run := range s.unfinished {
+		has := map[string]bool{}
 		for _, row := range run.Rows {
-			digests[row.Leg] = true
+			has[row.Leg] = true
+		}
+		for _, row := range rows {
+			if slices.ContainsFunc(s.assets.digests(s.leg(row)), func(digest string) bool { return has[digest] }) {
+				runsOf[row] = append(runsOf[row], run)
+			}
 		}
 	}
-	return digests
-}
-
-func (m match) reuse(row int) Reuse {
-	r := Reuse{Row: row, Garbled: m.evidence == sameAmount}
-	if !m.pending() {
-		r.PaidAt, r.Old = time.Unix(int64(m.time), 0), m.evidence == beforePeriod
-	}
-	return r
+	return runsOf
 }
 
 // hasReference reports whether a leg's reference can name an invoice. A placeholder such as a dash or zero cannot.

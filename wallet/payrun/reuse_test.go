@@ -75,6 +75,14 @@ func TestLineItemsOfAnInterruptedRunDoNotReuseEachOthersReference(t *testing.T) 
 	}
 }
 
+func TestRowOfAnUnfinishedRunStillReusesTheReferenceOfAnotherOne(t *testing.T) {
+	o := newOffice(t)
+	o.send = refuseAmount(100)
+	o.pay(withAmounts(o.plan("INV-9"), 100), Stop, map[Status]int{Failed: 1})
+	o.interrupt(withAmounts(o.plan("INV-9", "late"), 120), Stop, map[Status]int{Paid: 1, Failed: 1})
+	o.wantReused(withAmounts(o.plan("INV-9", "INV-10"), 100), ReviewOptions{Period: time.Hour, OnDuplicate: Skip}, 0)
+}
+
 func TestSignedRowIsResentAlthoughItsReferenceWasPaidBefore(t *testing.T) {
 	o := newOffice(t)
 	transfer(o.signer, supplier, 2, "Rent")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/tallystick/tallystick/client"
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/csvfile"
 	"github.com/tallystick/tallystick/ledger"
@@ -173,7 +174,7 @@ func (r *Run) examine(ctx context.Context, o ReviewOptions) (*Review, error) {
 	if review.Earlier, err = r.findEarlierRun(status.Predecessor, o); err != nil || review.Earlier != nil {
 		return review, err
 	}
-	if err := r.checkHistory(ctx, status, r.journal.path, r.lastPaid); err != nil {
+	if err := r.checkHistory(ctx, r.journal.path, r.lastPaid); err != nil {
 		return nil, err
 	}
 	r.resolve(ctx)
@@ -218,10 +219,9 @@ func checkCurrent(status *wire.Status) error {
 }
 
 // checkHistory verifies that the node has a payment that a journal records as paid. A node that lacks it is
-// lagging, or belongs to a network that was reset. Nodes that do not report their earliest block cannot
-// distinguish a missing payment from a pruned one, and are not checked.
-func (r *Run) checkHistory(ctx context.Context, status *wire.Status, path string, paid *ledger.Tx) error {
-	if paid == nil || status.EarliestHeight == 0 {
+// lagging, or belongs to a network that was reset.
+func (r *Run) checkHistory(ctx context.Context, path string, paid *ledger.Tx) error {
+	if paid == nil {
 		return nil
 	}
 	o, err := r.node.PaymentOutcome(ctx, paid.Raw)
@@ -346,6 +346,9 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 		}
 		reason := m.describe(r.payment(row))
 		if m.reused {
+			if m.lastPaid > m.time {
+				reason += "; the latest similar payment was made on " + describe.UTC(m.lastPaid)
+			}
 			r.Results[row] = Result{Duplicate, m.hash, reason}
 			review.Reused = append(review.Reused, m.reuse(row))
 			continue

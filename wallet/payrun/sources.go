@@ -57,8 +57,8 @@ const (
 	byAmountWithoutText             // for a row without a reference: the payments that no invoice text can tell from it
 	byAmountAndReference
 	byInvoiceText // and by message ID, payee, asset and amount
-	byReference   // and by payee and asset
 	byGarbledReference
+	byReference // and by payee and asset
 )
 
 type ruleKey struct {
@@ -96,15 +96,15 @@ func ruleKeys(p payment) (own, equal []ruleKey) {
 		key := ruleKey{byInvoiceText, referenceKey{leg: p.withReference("")}, p.message, p.invoice}
 		own, equal = append(own, key), append(equal, key)
 	}
-	if named {
-		add(byReference, ledger.Amount{}, "")
-	}
 	storedGarbled, soughtGarbled := garbledKeys(p.Leg)
 	for _, leg := range storedGarbled {
 		own = append(own, ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}})
 	}
 	for _, leg := range soughtGarbled {
 		equal = append(equal, ruleKey{rule: byGarbledReference, referenceKey: referenceKey{leg: leg}})
+	}
+	if named {
+		add(byReference, ledger.Amount{}, "")
 	}
 	return own, equal
 }
@@ -139,6 +139,8 @@ type slot struct {
 type sourceIndex struct {
 	plan Plan
 	rows []int
+	// onlyReuses omits the duplicates and conflicts, because a run pairs those one to one.
+	onlyReuses bool
 	// Both are nil until a payment is added. Each row has its keys in the order of the rules.
 	byKey map[ruleKey]*keyedSources
 	byRow map[int][]*keyedSources
@@ -153,8 +155,21 @@ type keyedSources struct {
 }
 
 type keyedPayments struct {
-	latest *candidate
-	count  int
+	latest, otherAmount *candidate // otherAmount is the latest whose amount is not that of latest; it can be nil
+	count               int
+}
+
+func (k keyedPayments) with(c *candidate) keyedPayments {
+	if k.latest == nil || c.isAfter(k.latest.origin) {
+		if k.latest != nil && k.latest.Amount != c.Amount {
+			k.otherAmount = k.latest
+		}
+		k.latest = c
+	} else if k.latest.Amount != c.Amount && (k.otherAmount == nil || c.isAfter(k.otherAmount.origin)) {
+		k.otherAmount = c
+	}
+	k.count++
+	return k
 }
 
 // add adds a payment. isCopy means that the source already has another version of it, so that it does not count again.
@@ -168,11 +183,7 @@ func (x *sourceIndex) add(s source, c *candidate, isCopy bool) {
 		if keyed == nil || isCopy && keyed.sources[s].count > 0 {
 			continue
 		}
-		known := keyed.sources[s]
-		if known.latest == nil || s.old && known.latest.unixTime() < c.unixTime() {
-			known.latest = c
-		}
-		keyed.sources[s] = keyedPayments{known.latest, known.count + 1}
+		keyed.sources[s] = keyed.sources[s].with(c)
 		if began := c.began(); s.old && (key.rule == byReference || c.skipped) && (x.firstPaid.IsZero() || began.Before(x.firstPaid)) {
 			x.firstPaid = began
 		}
@@ -203,9 +214,10 @@ func (o origin) began() time.Time {
 	return at.Add(-clockMargin)
 }
 
-// countsAsOld reports whether a payment from before the period counts, because the file had been paid by then.
+// countsAsOld reports whether a payment from before the period counts, because it was made or skipped after the file had
+// first been paid.
 func (o origin) countsAsOld(firstPaid time.Time) bool {
-	return !firstPaid.IsZero() && o.unixTime() >= firstPaid.Unix()
+	return !firstPaid.IsZero() && max(o.unixTime(), o.started.Unix()) >= firstPaid.Unix()
 }
 
 // matches returns all the matches of a row that an account pays. The closest come first, and then the latest.
@@ -216,12 +228,14 @@ func (x *sourceIndex) matches(index int, from crypto.Address) (matches []Match) 
 		count int
 	}
 	row, bySlot := x.plan.payment(index), map[slot]found{}
+	var lastPaid uint64
 	for _, keyed := range x.byRow[index] {
 		for s, payments := range keyed.sources {
-			m, applies := keyed.rule.match(row, payments.latest, s.old)
-			if !applies || s.old && !m.countsAsOld(x.firstPaid) {
+			m, applies := keyed.rule.match(row, payments, s.old)
+			if !applies || x.onlyReuses && !m.reused || s.old && !m.countsAsOld(x.firstPaid) {
 				continue
 			}
+			lastPaid = max(lastPaid, m.time)
 			if other, exists := bySlot[s.slot]; !exists || s.precedes(other.source) {
 				bySlot[s.slot] = found{s, m, payments.count}
 			} else if s == other.source && payments.count > other.count {
@@ -230,6 +244,7 @@ func (x *sourceIndex) matches(index int, from crypto.Address) (matches []Match) 
 		}
 	}
 	for _, f := range bySlot {
+		f.lastPaid = lastPaid
 		m := Match{ID: f.id, Hash: f.hash, Paid: !f.pending(), Old: f.old, LostNonce: f.nonce, match: f.match, count: f.count, row: &row, from: from}
 		if f.listed {
 			m.Draft = f.draft
@@ -242,13 +257,15 @@ func (x *sourceIndex) matches(index int, from crypto.Address) (matches []Match) 
 	return matches
 }
 
-// match classifies a payment that has a row's key for the rule. Before the period, only references and equal payments count.
-func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool) {
-	switch {
+// match classifies the payments that have a row's key for the rule. Before the period, only references and equal payments count.
+func (r rule) match(row payment, payments keyedPayments, old bool) (m match, applies bool) {
+	switch c := payments.latest; {
 	case r == byInvoiceText:
 		return match{candidate: c, evidence: sameInvoice}, !old
 	case r == byGarbledReference && !old:
-		return match{candidate: c, evidence: sameAmount, reused: true}, true
+		return match{candidate: c, evidence: sameAmount, reused: true}, c.Reference != row.Reference
+	case r == byReference && c.Amount == row.Amount: // a closer rule has that payment
+		return match{candidate: payments.otherAmount, evidence: otherAmount, reused: true}, payments.otherAmount != nil
 	case r == byReference:
 		return match{candidate: c, evidence: otherAmount, reused: true}, true
 	case old:
@@ -256,22 +273,19 @@ func (r rule) match(row payment, c *candidate, old bool) (m match, applies bool)
 	case c.invoice != "" && row.invoice != "" && c.invoice != row.invoice:
 		return match{candidate: c, evidence: otherInvoice}, !c.isNamedByText()
 	}
-	return match{candidate: c, evidence: sameReference}, true
+	return match{candidate: payments.latest, evidence: sameReference}, true
 }
 
 // matchable returns the payments to which a rule or a warning can apply. It omits most of the payrolls from before the period.
 func (s *search) matchable(payments []payment, old bool) []payment {
 	return slices.DeleteFunc(slices.Clone(payments), func(p payment) bool {
-		if p.Leg = s.assets.canonical(p.Leg); old && !needsOldFile(p.Leg) {
-			return s.references().find(p, anyAmount) == nil
-		}
-		return !s.resembles(p.Leg)
+		return !s.hasReferenceOf(p.Leg) && !(s.hasAmountOf(p.Leg) && (!old || s.fingerprints()[equalFingerprint(p.Leg)]))
 	})
 }
 
-// distance orders matches: duplicates, conflicts, equal payments before the period, and then the other reuses.
+// distance orders matches: duplicates, conflicts, the other equal payments, and then the other reuses.
 func (m match) distance() int {
-	return slices.Index([]evidence{sameReference, otherInvoice, sameInvoice, beforePeriod, sameAmount, otherAmount}, m.evidence)
+	return slices.Index([]evidence{sameReference, otherInvoice, sameInvoice, sameAmount, beforePeriod, otherAmount}, m.evidence)
 }
 
 // unixTime returns the block time of a payment, or the start of its journal if it is undated.
@@ -280,6 +294,11 @@ func (o origin) unixTime() int64 {
 		return o.started.Unix()
 	}
 	return int64(o.time)
+}
+
+// isAfter orders payments by time. If runs have skipped a payment, the last of them has the latest copy.
+func (o origin) isAfter(other origin) bool {
+	return cmp.Or(cmp.Compare(o.unixTime(), other.unixTime()), o.started.Compare(other.started)) > 0
 }
 
 // before reports whether a payment was made, if at all, before a time.
