@@ -105,8 +105,8 @@ func (a *acceptFlag) checkSending(ctx context.Context, node *client.Client, t *t
 	if t.IsRecord {
 		return nil
 	}
-	findings := consequence.BeforeSending(ctx, node, &t.Body)
-	if len(findings.Harms()) == 0 || isPendingOrDecided(ctx, node, t) {
+	findings, _ := consequence.BeforeSending(ctx, node, &t.Body) // an error is also a finding, which the user can accept
+	if len(findings) == 0 || isPendingOrDecided(ctx, node, t) {
 		return nil
 	}
 	if !asJSON(a.command) {

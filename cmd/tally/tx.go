@@ -167,7 +167,7 @@ func newTxSend() *cobra.Command {
 		Long: "Send a signed transaction file or a payment record (--record), and wait for the receipt. " +
 			"Sending the same file again never pays twice. " +
 			"After exit code 8 the outcome is unknown: run the command again.\n\n" +
-			"A draft that freezes an amount is checked again, and needs --accept if it would replace a frozen amount or miss held funds.\n\n" +
+			"A draft that freezes an amount is checked again, and needs --accept if it would replace a frozen amount. Held funds only cause a warning.\n\n" +
 			"If a transaction file has more signatures than the accounts need, the surplus signatures are dropped and reported. The file is not changed.",
 		Example: "  tally tx send swap.json\n" +
 			"  tally tx send swap.json --rpc http://node1:8545,http://node2:8545 --json",

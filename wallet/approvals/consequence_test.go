@@ -118,3 +118,34 @@ func TestReplacedKeyIsAddedOnlyOnceItsHarmIsAccepted(t *testing.T) {
 	f.expectRefusal(signed(file, f.keys[0]), string(consequence.UnsafeKey))
 	f.expect(f.submit(signed(file, f.keys[0]), string(consequence.UnsafeKey)), http.StatusOK, "")
 }
+
+func TestSignedFreezeIsSentDespiteANewHoldAndANodeError(t *testing.T) {
+	f := newManualFixture(t)
+	pay := func(op ledger.Operation) crypto.Address {
+		return must(node.Pay(t.Context(), f.account, op, client.PayOptions{}, f.keys[:2]...)).Events[0].Asset
+	}
+	asset := pay(&ledger.CreateAsset{Symbol: "HELD", Name: "-", Flags: ledger.FlagFreezable})
+	holder, whole := client.NewLocalSigner(must(crypto.ParsePrivateKey(chain.Accounts[0].PrivateKey))), ledger.NewAmount(600)
+	pay(&ledger.Issue{Asset: asset, To: holder.Address(), Amount: whole})
+	file := f.draftFile(f.reserve(), "1")
+	file.Body.Op = &ledger.FreezeBalance{Asset: asset, Account: holder.Address(), Amount: whole}
+	f.expect(f.submit(signed(file, f.keys[:2]...)), http.StatusOK, "")
+	hold := &ledger.CreateHold{From: holder.Address(), To: f.account, Asset: asset, Amount: ledger.NewAmount(1), Expiry: expiryAfter(day)}
+	must(node.Pay(t.Context(), holder.Address(), hold, client.PayOptions{}, holder))
+
+	stored := func() draft { return f.service.store.list()[0] }
+	for _, method := range []string{"ledger_pending", "ledger_getHolder"} {
+		f.failing.Store(&method)
+		if err := f.service.advance(t.Context(), stored()); err == nil || stored().Sent || !f.service.requested(stored()) {
+			t.Fatalf("while %s fails, the error is %v, and the draft is %+v", method, err, stored())
+		}
+	}
+	f.failing.Store(nil)
+	must(f.service.store.update(stored(), func(d *draft) error { d.Request = sendRequest{}; return nil })) // as if it had lapsed
+	if page := f.request("GET", pathOf(file), "").text; !strings.Contains(page, "does not cover") || strings.Contains(page, "survivingHolds") {
+		t.Errorf("the page must only warn of the hold: %s", page)
+	}
+	f.expect(f.request("POST", pathOf(file)+"/send", ""), http.StatusSeeOther, "")
+	check(t, f.service.advance(t.Context(), stored()))
+	eventually(t, "the freeze", func() bool { return must(node.Holder(t.Context(), asset, holder.Address())).FrozenAmount == whole })
+}

@@ -70,6 +70,11 @@ func (s *Service) showDraft(w http.ResponseWriter, r *http.Request) error {
 		var simulated consequence.Transaction
 		simulated, effects = p.assess(d, view.Progress)
 		d.failure = simulated.Rejection()
+		for i, effect := range effects {
+			if view.CanSend && effect.Harm == signersOnly {
+				effects[i].Harm = ""
+			}
+		}
 		view.Effects = warningsOf(effects)
 	} else if d.Outcome == "" && d.Withdrawn && unknown == nil && view.Closed == "" { // otherwise it may have been paid
 		view.Exposure, view.CanCancel = exposureOf(d), p.Clerk && s.owns(body.Sender)

@@ -20,6 +20,8 @@ const (
 	firstPause, lastPause = 200 * time.Millisecond, 30 * time.Second
 	// requestLifetime covers a restart of the service or its node.
 	requestLifetime = 10 * time.Minute
+	// signersOnly is only a warning beside the Send button, because the holder whose balance is to be frozen can cause it.
+	signersOnly = consequence.SurvivingHolds
 )
 
 // sendRequest records that someone has asked to send a draft, by completing its signatures or pressing Send. Enough
@@ -75,6 +77,7 @@ func (s *Service) requestSend(r *http.Request, d draft) (draft, error) {
 	if err != nil {
 		return d, err
 	}
+	decided.findings = slices.DeleteFunc(decided.findings, func(f finding) bool { return f.Name == string(signersOnly) })
 	return s.store.update(d, func(d *draft) error {
 		switch {
 		case d.Outcome == wire.OutcomePaid: // the button was pressed twice
@@ -130,10 +133,12 @@ func (s *Service) advance(ctx context.Context, d draft) error {
 	}
 	stopped := false
 	if !d.rechecked || d.failure != nil {
-		if stopped, err = s.repeatsUnaccepted(ctx, d); err != nil {
+		if stopped, err = s.repeatsUnaccepted(ctx, d); err == nil && !stopped {
+			stopped, err = s.harmsUnaccepted(ctx, d)
+		}
+		if err != nil {
 			return err
 		}
-		stopped = stopped || s.harmsUnaccepted(ctx, d)
 	}
 	if !progress.Complete || stopped {
 		_, err := s.underRequest(d, func(d *draft) { d.Request = sendRequest{} })
@@ -176,9 +181,12 @@ func (s *Service) repeatsUnaccepted(ctx context.Context, d draft) (bool, error) 
 }
 
 // harmsUnaccepted is like repeatsUnaccepted, for two freezes of one holder's balance.
-func (s *Service) harmsUnaccepted(ctx context.Context, d draft) bool {
-	found := harmFindings(consequence.BeforeSending(ctx, s.Node, &d.File.Body))
-	return slices.ContainsFunc(found, func(f finding) bool { return d.acceptanceOf(f) == nil })
+func (s *Service) harmsUnaccepted(ctx context.Context, d draft) (bool, error) {
+	effects, err := consequence.BeforeSending(ctx, s.Node, &d.File.Body)
+	if !slices.ContainsFunc(harmFindings(effects), func(f finding) bool { return d.acceptanceOf(f) == nil }) {
+		return false, nil // the signers may have accepted that the check fails
+	}
+	return err == nil, err
 }
 
 // underRequest changes a draft if it still has the request of seen, and reports whether it has.

@@ -8,21 +8,44 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// BeforeSending repeats the checks of a freeze of an amount, for a draft that has all its signatures. Another order or a
-// hold can have arrived since it was signed. For any other operation, it makes no call and finds nothing.
-func BeforeSending(ctx context.Context, node *client.Client, body *ledger.Body) Findings {
+// heldQuestion is what heldFunds checks.
+const heldQuestion = "the account has held funds, which this freeze does not cover"
+
+// BeforeSending repeats the checks of a freeze of an amount, for a draft that has all its signatures. Another order can have
+// arrived since it was signed. Held funds only get a warning, or the holder could stop a signed freeze by creating a hold.
+// For any other operation, it makes no call and finds nothing.
+//
+// A failed check for ReplacedFreeze counts as finding it. Its error is returned too, so that the caller can try again,
+// unless the node denied the check to the API key.
+func BeforeSending(ctx context.Context, node *client.Client, body *ledger.Body) (found Findings, err error) {
 	op, ok := body.Op.(*ledger.FreezeBalance)
 	if !ok {
-		return nil
+		return nil, nil
 	}
-	return assess(ctx, node, func(c *checker) { c.freezing(body, op) })
+	found = assess(ctx, node, func(c *checker) {
+		var capturable bool
+		if capturable, err = c.replacing(body, op); capturable {
+			c.check(heldQuestion, func() error { return c.heldFunds(op, false) })
+		}
+	})
+	if client.IsNotPermitted(err) {
+		err = nil
+	}
+	return found, err
 }
 
 func (c *checker) freezing(body *ledger.Body, op *ledger.FreezeBalance) {
+	if capturable, _ := c.replacing(body, op); capturable { // an error is already a finding
+		c.checkVisible(SurvivingHolds, heldQuestion, func() error { return c.heldFunds(op, true) })
+	}
+}
+
+// replacing checks for ReplacedFreeze. It returns whether a capture could evade the freeze, and the node's error.
+func (c *checker) replacing(body *ledger.Body, op *ledger.FreezeBalance) (capturable bool, err error) {
 	var holder *wire.Holder
 	c.checkHarm(ReplacedFreeze, "this replaces an amount that is already frozen", func() error {
-		pending, err := c.pendingFreeze(body, op) // first, or one that is committed between the calls would be missed
-		if err != nil {
+		var pending ledger.Amount
+		if pending, err = c.pendingFreeze(body, op); err != nil { // first, or one that is committed between the calls would be missed
 			return err
 		}
 		if holder, err = c.node.Holder(c.ctx, op.Asset, op.Account); err != nil {
@@ -36,9 +59,7 @@ func (c *checker) freezing(body *ledger.Body, op *ledger.FreezeBalance) {
 		}
 		return nil
 	})
-	if capturable := holder == nil || !holder.Frozen; capturable && !op.Amount.IsZero() {
-		c.checkVisible(SurvivingHolds, "the account has held funds, which this freeze does not cover", func() error { return c.heldFunds(op) })
-	}
+	return (holder == nil || !holder.Frozen) && !op.Amount.IsZero(), err
 }
 
 func (c *checker) replaced(op *ledger.FreezeBalance, amount ledger.Amount, state string) {
@@ -73,15 +94,15 @@ func (c *checker) pendingFreeze(body *ledger.Body, op *ledger.FreezeBalance) (no
 	return none, nil
 }
 
-// heldFunds finds harm if the freeze needs funds that are on hold. If the available balance covers it, holds only get a warning.
-func (c *checker) heldFunds(op *ledger.FreezeBalance) error {
+// heldFunds finds harm before signing if the freeze needs funds that are on hold. Otherwise, holds only get a warning.
+func (c *checker) heldFunds(op *ledger.FreezeBalance, signing bool) error {
 	balance, err := c.node.Balance(c.ctx, op.Account, op.Asset, nil)
 	if err != nil || balance.Held.IsZero() {
 		return err
 	}
 	const uncovered = "this freeze does not cover the %s that the account has on hold, which can still leave by a capture.\n"
 	held := c.money(balance.Held, op.Asset)
-	if op.Amount.Cmp(balance.Available) <= 0 {
+	if !signing || op.Amount.Cmp(balance.Available) <= 0 {
 		c.warn(uncovered+"To stop captures too, run `tally asset freeze %s %s`.", held, op.Asset, op.Account)
 	} else {
 		c.harm(SurvivingHolds, uncovered+"Only %s is available. To stop captures, first run `tally asset freeze %s %s`, and then freeze the amount.",

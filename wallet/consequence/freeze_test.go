@@ -1,6 +1,7 @@
 package consequence
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -74,9 +75,31 @@ func TestFreezeThatNeedsHeldFundsIsHarm(t *testing.T) {
 
 func TestOnlyAFreezeIsCheckedBeforeSending(t *testing.T) {
 	node, calls := holding(9, wire.Holder{}).dial(t, "internal")
-	expect(t, BeforeSending(t.Context(), node, &ledger.Body{Op: &ledger.Transfer{}}), "")
-	if calls.Load() > 0 {
-		t.Errorf("a payment needs %d calls", calls.Load())
+	if got, err := BeforeSending(t.Context(), node, &ledger.Body{Op: &ledger.Transfer{}}); got != nil || err != nil || calls.Load() > 0 {
+		t.Errorf("a payment needs %d calls, and finds %v, %v", calls.Load(), got, err)
 	}
-	expectHarm(t, BeforeSending(t.Context(), node, &ledger.Body{Op: freeze(bob, 6)}), SurvivingHolds)
+}
+
+func TestOnlyAReplacedFreezeStopsSendingAndOnlyItsCheckIsRetried(t *testing.T) {
+	for _, c := range []struct {
+		failing, failure string // a call, and the name of its error
+		harm             Harm
+		want             string
+		retried          bool
+	}{
+		{"", "", "", "does not cover the 9 units", false},
+		{"getBalance", "internal", "", "it is unknown whether the account has held funds", false},
+		{"pending", "internal", ReplacedFreeze, "it is unknown whether this replaces", true},
+		{"getHolder", "internal", ReplacedFreeze, "it is unknown whether this replaces", true},
+		{"getHolder", client.NameNotPermitted, ReplacedFreeze, "the API key may not check this", false},
+	} {
+		a := holding(9, wire.Holder{})
+		delete(a, c.failing)
+		node, _ := a.dial(t, c.failure)
+		got, err := BeforeSending(t.Context(), node, &ledger.Body{Op: freeze(bob, 6)})
+		expectHarm(t, got, c.harm)
+		if !strings.Contains(got.Text(), c.want) || (err != nil) != c.retried {
+			t.Errorf("%+v: found %q with the error %v", c, got.Text(), err)
+		}
+	}
 }
