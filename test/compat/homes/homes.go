@@ -60,7 +60,7 @@ const (
 
 	Mempool        = "mempool"               // a saved mempool, with a payment that is valid in Stopped
 	RestoredCursor = "cursors/restored.json" // the webhook's cursor in a home that was restored from Backup
-	LostCursor     = "cursors/lost.json"     // that of a webhook which had no cursor after that restore
+	LostCursor     = "cursors/lost.json"     // the null cursor of a webhook that could not start
 
 	// DepositFile is like UnfinishedFile, but Customer pays it in DepositA, and Merchant receives DepositB.
 	DepositFile = "payer/deposits.csv"

@@ -53,18 +53,19 @@ func (m *maker) recordLostBlocks() {
 	})
 }
 
-// recordCursors restores the backup, and saves the webhook's cursor. It then starts the node without that cursor, and without
-// the webhook's `from`.
+// recordCursors restores the backup, and saves the webhook's cursor. It then starts a node without a cursor, and with a `from`
+// beyond the next block. That node is not the restored one, because only a node that has caught up rejects a `from`.
 func (m *maker) recordCursors() {
 	m.inCopy("restored", func() {
 		must(os.RemoveAll(nodehome.Dir(m.home()).DataDir()))
 		m.tally("restore", "--home", m.home(), m.output(homes.Backup))
 		copyFile(m.cursorFile(), m.output(homes.RestoredCursor))
-
+	})
+	m.inCopy("without-cursor", func() {
 		must(os.Remove(m.cursorFile()))
-		m.writeWebhook("")
+		m.writeWebhook("from = 1000000\n")
 		m.launch()
-		until("the webhook's cursor is marked as lost", func() bool {
+		until("the webhook's `from` is rejected", func() bool {
 			text, _ := os.ReadFile(m.cursorFile())
 			return bytes.Contains(text, []byte(`"cursor":null`))
 		})
