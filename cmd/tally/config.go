@@ -58,7 +58,7 @@ func newConfigCheck() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's configuration without starting the node",
 		Long: "Check the settings of the node in --home, the files that they name, and its keys and genesis document if they exist. The check also fails for each unsafe setting, " +
-			"with which the node would start but close the affected service. Run it with the node's TALLY_ variables.\n\n" +
+			"with which the node would start but close the affected service, and for each webhook that has neither a cursor nor `from`. Run it with the node's TALLY_ variables.\n\n" +
 			"If --home belongs to a remote signer, check its settings, and the encoding of its keys, last-sign state and PIN file.",
 		Example: "  tally config check --home /srv/tally",
 	}
@@ -74,7 +74,7 @@ func newConfigCheck() *cobra.Command {
 			return configFailure(*home, err)
 		}
 		log := node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
-		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkHomeFiles(settings, dir)}
+		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkHomeFiles(settings, dir), checkWebhookStarts(settings, dir)}
 		for _, unsafe := range settings.UnsafeSettings(*home) {
 			problems = append(problems, unsafe)
 		}

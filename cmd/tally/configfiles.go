@@ -3,10 +3,12 @@ package main
 import (
 	"errors"
 	"io/fs"
+	"log/slog"
 	"slices"
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/internal/textfile"
+	"github.com/tallystick/tallystick/node/api/webhook"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/datadir"
@@ -25,4 +27,20 @@ func checkHomeFiles(c config.Config, home nodehome.Dir) error {
 	return errors.Join(slices.DeleteFunc([]error{nodeKey, validatorKey, document, lastCopy, encodings}, func(err error) bool {
 		return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, nodehome.ErrMoved)
 	})...)
+}
+
+// checkWebhookStarts names the webhooks that would stop when the node starts. Other checks report the files that it cannot read.
+func checkWebhookStarts(c config.Config, home nodehome.Dir) error {
+	hooks, err := webhook.LoadConfigured(c.Webhooks, string(home), slog.New(slog.DiscardHandler))
+	if err != nil || len(hooks) == 0 {
+		return nil
+	}
+	o := webhook.Options{Dir: home.WebhooksDir()}
+	if document, err := genesis.Read(home.GenesisFile()); err == nil {
+		o.NetworkID = document.Network.ID
+	}
+	if key, err := nodehome.ReadNodeKey(home); err == nil {
+		o.NodeID = string(key.ID())
+	}
+	return webhook.CheckStarts(hooks, o)
 }

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/tallystick/tallystick/internal/testca"
+	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/test/compat/homes"
 )
 
@@ -65,6 +66,44 @@ func TestConfigCheckNamesEachFileInUnmarkedUTF16AndItsRemedyWorks(t *testing.T) 
 			})
 		}
 	}
+}
+
+func TestConfigCheckNamesAWebhookThatWouldStopAndItsRemedyWorks(t *testing.T) {
+	home := filepath.Join(homesWithEveryTextFile(t), "stopped")
+	check, file, cursor := []string{"config", "check", "--home", home}, filepath.Join(home, "webhooks.toml"), filepath.Join(home, "data/webhooks/erp.json")
+	tallyHere(t, check...) // the webhook has a cursor, and no `from`
+	configure := func(name, more string) {
+		writeText(t, file, fmt.Sprintf("[[webhook]]\nname = %q\nurl = \"https://erp.example\"\nsecret_file = \"erp.secret\"\n%s", name, more))
+	}
+	wantNamed := func(pattern string) {
+		t.Helper()
+		var printed bytes.Buffer
+		if code := execute(t.Context(), check, &printed, &printed); code != exitConfig || !regexp.MustCompile(pattern).Match(printed.Bytes()) {
+			t.Errorf("exit code %d, want %s: %s", code, pattern, &printed)
+		}
+	}
+	configure("shop", "")
+	wantNamed("webhook shop would stop, because it has neither a cursor nor `from`: .*rename erp.json to shop.json; otherwise, set `from`")
+	configure("shop", "from = 1")
+	tallyHere(t, check...)
+
+	document, err := genesis.Read(filepath.Join(home, "genesis.json"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, stored := range []string{
+		`"cursor":{"height":8,"index":0},"restored":{"nodeId":"another","cursor":{"height":8,"index":0}}`,
+		`"cursor":null`,
+		`"cursor":null,"rejected":{"from":99,"nextBlock":9}`,
+	} {
+		writeText(t, cursor, fmt.Sprintf(`{"networkId":%q,%s}`, document.Network.ID, stored))
+		configure("erp", "")
+		wantNamed("webhook erp would stop, because it has neither")
+		configure("erp", "from = 9")
+		tallyHere(t, check...)
+	}
+	configure("erp", "from = 99")
+	wantNamed("from = 99 was beyond the next block.*set from = 9,")
 }
 
 // homesWithEveryTextFile returns a directory with the homes of a validator (stopped), a signer with a key file (signer) and a

@@ -38,7 +38,7 @@ func (w *hookSender) loadCursor() error {
 // storeStart stores a new webhook's first cursor, or returns a *startError.
 func (w *hookSender) storeStart(ctx context.Context) error {
 	if w.From == nil {
-		return &startError{"it has neither a cursor nor `from`", w.adviseStart()}
+		return w.missingStart(fmt.Sprintf("from = %d skips all existing blocks", w.options.Feed.Height()+1))
 	}
 	if w.rejected == nil || w.rejected.From != *w.From {
 		var err error
@@ -49,10 +49,14 @@ func (w *hookSender) storeStart(ctx context.Context) error {
 	if w.rejected == nil {
 		return w.storeFrom(ctx)
 	}
-	return cmp.Or[error](w.file.reject(w.rejected), &startError{
-		fmt.Sprintf("from = %d was beyond the next block when the webhook first started", *w.From),
-		fmt.Sprintf("set from = %d, or an earlier block if the receiver needs it, such as 1 on a successor network", w.rejected.NextBlock),
-	})
+	return cmp.Or[error](w.file.reject(w.rejected), w.rejected.explain())
+}
+
+func (r *rejectedFrom) explain() *startError {
+	return &startError{
+		fmt.Sprintf("from = %d was beyond the next block when the webhook first started", r.From),
+		fmt.Sprintf("set from = %d, or an earlier block if the receiver needs it, such as 1 on a successor network", r.NextBlock),
+	}
 }
 
 // storeFrom stores From as the cursor, unless the node lacks that block. A stored cursor would override a corrected From.
@@ -85,8 +89,8 @@ func (w *hookSender) checkFrom(ctx context.Context) (*rejectedFrom, error) {
 	return nil, nil
 }
 
-// adviseStart names the heights at which a webhook without `from` could start, beginning with any unused cursors.
-func (w *hookSender) adviseStart() string {
+// missingStart names the heights at which a webhook without `from` could start: those of any unused cursors, and then example.
+func (w *hookSender) missingStart(example string) *startError {
 	var advice []string
 	entries, _ := os.ReadDir(w.options.Dir) // the last advice is enough
 	for _, e := range entries {
@@ -100,6 +104,6 @@ func (w *hookSender) adviseStart() string {
 				name, old.Height, e.Name(), w.Name+cursorExtension))
 		}
 	}
-	general := fmt.Sprintf("set `from` to the first block that the receiver needs (from = %d skips all existing blocks)", w.options.Feed.Height()+1)
-	return strings.Join(append(advice, general), "; otherwise, ")
+	general := fmt.Sprintf("set `from` to the first block that the receiver needs (%s)", example)
+	return &startError{"it has neither a cursor nor `from`", strings.Join(append(advice, general), "; otherwise, ")}
 }
