@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/tallystick/tallystick/wallet/payfile"
 	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
@@ -30,8 +31,8 @@ func (p *payCommand) checkOpenedRun(ctx context.Context) (err error) {
 	if len(p.flags.totals) == 0 {
 		return nil
 	}
-	switch p.file.Problems, err = p.flags.totals.Check(ctx, p.node, p.run.Plan); {
-	case errors.Is(err, payrun.ErrExpectedTotal):
+	switch p.file.Problems, err = payrun.CheckTotals(ctx, p.node, p.run.Plan, p.flags.totals); {
+	case errors.Is(err, payfile.ErrExpectedTotal):
 		return exitError(exitUsage, err, "")
 	case len(p.file.Problems) > 0:
 		return p.rejectFile(ctx, p.run.Plan)

@@ -13,7 +13,6 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/wallet/payfile"
-	"github.com/tallystick/tallystick/wallet/payrun"
 )
 
 const (
@@ -35,7 +34,7 @@ type payFlags struct {
 	book                  *bookFlag
 	owner                 *ownerFlag
 
-	totals          payrun.ExpectedTotals
+	totals          payfile.ExpectedTotals
 	require         csvfile.Requirements
 	strict          bool
 	atomic, dryRun  bool

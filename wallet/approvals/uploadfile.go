@@ -123,7 +123,7 @@ func (p *page) readUpload() (*paymentFile, error) {
 			problems = append(problems, problem)
 		}
 	} else if len(problems) == 0 { // otherwise rows may be missing from the totals
-		if problems, err = totals.Check(ctx, p.Node, plan); err != nil {
+		if problems, err = payrun.CheckTotals(ctx, p.Node, plan, totals); err != nil {
 			return nil, unreadable(err)
 		}
 	}
@@ -134,7 +134,7 @@ func (p *page) readUpload() (*paymentFile, error) {
 }
 
 // uploadOptions reads the form's fields that correspond to the flags of `tally pay`.
-func (p *page) uploadOptions() (o payfile.Options, totals payrun.ExpectedTotals, err error) {
+func (p *page) uploadOptions() (o payfile.Options, totals payfile.ExpectedTotals, err error) {
 	o = payfile.Options{Book: p.Book, DecimalMark: p.field("mark"), Today: p.clerksTime(), RowLimit: ledger.MaxLegs}
 	o.Columns.Flag, o.Require.Flag = "--column", "--require"
 	if o.Payer, err = crypto.ParseAddress(p.field("payer")); err != nil || !p.owns(o.Payer) {

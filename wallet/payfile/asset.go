@@ -34,6 +34,7 @@ type assets struct {
 	usedSelected bool             // a row has a selected asset
 	other        Asset            // the first asset of a row that is not selected
 	byCurrency   []Asset          // see File.ByCurrency
+	displaced    []displacement   // see resolveCurrencyCell
 	units        map[Asset]string // the currency that the file uses for an asset whose symbol names none
 	missing      int              // the number of rows without an asset
 	notes        []string
@@ -113,15 +114,22 @@ func (a *assets) resolveAsset(name string) (Asset, error) {
 	return a.resolveCurrency(name)
 }
 
+// A displacement is an asset that rows have because its symbol is their currency, although another is selected for that currency.
+type displacement struct{ asset, selected Asset }
+
 // resolveCurrencyCell returns the asset for a cell of the currency column. Unless that column has only codes, it may list
 // assets, such as EUR and EURC. The cell EUR then gives way only to a selected deposit asset whose reserve asset it is.
+// Only a resumed run may pay a displacement, because editing another row would change the asset.
 func (a *assets) resolveCurrencyCell(name string) (Asset, error) {
 	asset, exists := a.lookup(name)
-	otherMoney := func(selected Asset) bool { return selected.Denotes(asset.Symbol) && selected.Money() != asset.Money() }
-	if exists && !a.onlyCodes && slices.ContainsFunc(a.selected, otherMoney) {
-		return a.use(asset), nil
+	i := slices.IndexFunc(a.selected, func(selected Asset) bool { return selected.Denotes(asset.Symbol) && selected.Money() != asset.Money() })
+	if !exists || a.onlyCodes || i < 0 {
+		return a.resolveCurrency(name)
 	}
-	return a.resolveCurrency(name)
+	if d := (displacement{asset, a.selected[i]}); strings.EqualFold(name, asset.Symbol) && !slices.Contains(a.displaced, d) {
+		a.displaced = append(a.displaced, d)
+	}
+	return a.use(asset), nil
 }
 
 // resolveCurrency returns the asset for a row's currency, which can be empty. That is the selected asset in the currency, or

@@ -34,11 +34,11 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	}
 	r.file = File{Rows: make([]Row, len(table.Rows)), Problems: table.Problems}
 	c := r.newChecker(table)
-	r.checkTitle(table.Title)
+	r.checkTitle(table)
 	amounts, format := r.splitAmounts(table.Rows)
 	c.format = format
 	r.assets.onlyCodes = !slices.ContainsFunc(table.Rows, func(row csvfile.Row) bool {
-		return row.Cells[columnAsset] != "" || !currency.IsCode(row.Cells[columnCurrency])
+		return row.Cells[columnAsset] != "" || !currency.IsCode(strings.ToUpper(row.Cells[columnCurrency]))
 	})
 	dates := &checkedColumn{meaning: columnDate}
 	dates.Header, _ = table.Header(columnDate)
@@ -53,6 +53,7 @@ func (r *reader) readCSV(input *bufio.Reader) error {
 	c.noteWarnings(dates)
 	c.finish()
 	c.checkLabels()
+	c.askAboutDisplacements()
 	r.removeRejectedRows()
 	r.mergeMissingAsset(len(table.Rows))
 	r.checkHeaderUnit(c.unit)

@@ -128,8 +128,9 @@ type File struct {
 	// ByCurrency lists the assets that rows have only because the symbol is their currency, and Options.Assets has no asset
 	// in that currency.
 	ByCurrency []Asset
-	// AboveHeader describes the lines above the header that may be payments. They are not in Rows.
-	AboveHeader []csvfile.Problem
+
+	aboveHeader []csvfile.Problem // the lines above the header that may be payments, which are not in Rows
+	ambiguous   []csvfile.Problem // the codes in the currency column that can mean two assets
 }
 
 // Read reads the payments in the file at path. It returns an error if the options are invalid, an asset lookup

@@ -52,7 +52,7 @@ func findAsset(name string) (Asset, error) {
 			return asset, nil
 		}
 	}
-	for i, deposit := range [][2]string{{"USDA", "USD"}, {"NORD", "USD"}, {"EURX", "USD"}, {"SBD", "USD"}, {"USD2", "USD"}, {"SUED", "EUR"}, {"WEST", "GBPX"}} {
+	for i, deposit := range [][2]string{{"USDA", "USD"}, {"NORD", "USD"}, {"EURX", "USD"}, {"SBD", "USD"}, {"USD2", "USD"}, {"SUED", "EUR"}, {"WEST", "GBPX"}, {"OST", "EURC"}} {
 		if asset := (Asset{Address: crypto.Address{1: byte(i + 1)}, Symbol: deposit[0], Decimals: 2}); name == asset.Symbol || name == asset.Address.String() {
 			reserve, err := findAsset(deposit[1])
 			asset.Reserve, asset.ReserveSymbol = reserve.Address, reserve.Symbol

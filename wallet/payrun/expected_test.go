@@ -33,6 +33,8 @@ func TestDepositAssetCountsTowardsTheExpectedTotalOfItsCurrency(t *testing.T) {
 	o := newOffice(t)
 	a, b := must(findAsset(t.Context(), o, o.newBank(1).asset.Symbol)), must(findAsset(t.Context(), o, o.newBank(1).asset.Symbol))
 	inYen := payfile.Asset{Address: crypto.Address{1}, Symbol: "EAST", Decimals: 2, Reserve: crypto.Address{2}, ReserveSymbol: "WJPY"}
+	coin := payfile.Asset{Address: crypto.Address{3}, Symbol: "USDC", Decimals: 2}
+	nord := payfile.Asset{Address: crypto.Address{4}, Symbol: "NORD", Decimals: 2, Reserve: coin.Address, ReserveSymbol: coin.Symbol}
 	for _, c := range []struct {
 		rows   []payfile.Asset // of one cent each
 		totals string
@@ -42,11 +44,16 @@ func TestDepositAssetCountsTowardsTheExpectedTotalOfItsCurrency(t *testing.T) {
 		{[]payfile.Asset{a, b, usd}, "USD=0.03", true},
 		{[]payfile.Asset{a, b, usd}, "USD=0.02 " + a.Symbol + "=0.01", true},
 		{[]payfile.Asset{inYen}, "JPY=0.01", true},
+		{[]payfile.Asset{nord}, "USD=0.01", true},
+		{[]payfile.Asset{nord, coin}, "USD=0.02", true},
+		{[]payfile.Asset{nord}, "USD=0.02", false},
+		{[]payfile.Asset{nord, a}, "USD=0.01", false},
+		{[]payfile.Asset{nord, usd}, "USD=0.02", false},
 		{[]payfile.Asset{a, usd}, "USD=0.01", false},
 		{[]payfile.Asset{a}, b.Symbol + "=0.01", false},
 		{[]payfile.Asset{usd}, a.Symbol + "=0.01", false},
 	} {
-		plan, totals := o.plan(numbered(len(c.rows))...), ExpectedTotals{}
+		plan, totals := o.plan(numbered(len(c.rows))...), payfile.ExpectedTotals{}
 		for i, asset := range c.rows {
 			plan.Rows[i].Asset = asset
 		}
@@ -55,7 +62,7 @@ func TestDepositAssetCountsTowardsTheExpectedTotalOfItsCurrency(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if problems, err := totals.Check(t.Context(), o, plan); err != nil || (problems == nil) != c.match || plan.Rows[0].Asset != c.rows[0] {
+		if problems, err := CheckTotals(t.Context(), o, plan, totals); err != nil || (problems == nil) != c.match || plan.Rows[0].Asset != c.rows[0] {
 			t.Errorf("%+v: %v, %v", c, problems, err)
 		}
 	}

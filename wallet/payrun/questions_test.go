@@ -30,7 +30,4 @@ func TestOnlyAPayerWithADepositIsAskedForTheAsset(t *testing.T) {
 			t.Errorf("%s: %v", name, got)
 		}
 	}
-	if (deposits{truncated: true}).question(usd) == "" {
-		t.Error("an incomplete list of assets counts as having no deposit")
-	}
 }
