@@ -157,6 +157,15 @@ func TestLongerPeriodIsSuggestedOnlyIfItWouldSkipEveryListedRow(t *testing.T) {
 	}
 }
 
+func TestHintForAnAppendedRentOffersALongerPeriod(t *testing.T) {
+	paid := payrun.Reuse{EqualAt: time.Now(), LastPaid: time.Now()}
+	p := &payCommand{flags: &payFlags{}, run: &payrun.Run{}, repeated: []payrun.RepeatedRow{{Row: 1}}}
+	hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseReused, Open: 2, Reused: []payrun.Reuse{paid, paid}})).hint
+	if !strings.Contains(hint, "--duplicate-period 2h0m0s to skip one row for each earlier payment") {
+		t.Error(hint)
+	}
+}
+
 func TestDraftErrorDoesNotSendTheUserBetweenTwoNonces(t *testing.T) {
 	p := &payCommand{flags: &payFlags{sendFlags: &sendFlags{out: "-"}}, run: &payrun.Run{}}
 	hint := asFailure(p.stopFailure(&payrun.Review{Stop: payrun.CauseDrafts, Drafts: []ledger.Nonce{9}, Replacing: true})).hint

@@ -179,7 +179,7 @@ func (p *payCommand) reusedFailure(review *payrun.Review) error {
 			hint += ", or, only if every row is new, use --repeat-duplicates without --skip-duplicates for this run" + toPay(review, 0)
 		}
 		hint += p.appendedHint(review)
-	case !last.IsZero() && !p.flags.skip: // with that flag, the file probably keeps its paid rows
+	case !last.IsZero() && !p.flags.skip && len(p.repeated) == 0: // otherwise the file probably keeps its paid rows
 		hint = "this file's references were last paid on " + describe.UTC(uint64(last.Unix())) + ", so pay only a difference that is still owed, " +
 			"under a new reference; only if the rows are a new period's payments, such as wages or rent, " + recurring
 	default:
@@ -196,15 +196,18 @@ func lastPaid(review *payrun.Review) time.Time {
 	return slices.MaxFunc(review.Reused, func(a, b payrun.Reuse) int { return a.LastPaid.Compare(b.LastPaid) }).LastPaid
 }
 
-// appendedHint continues a hint if a longer period would skip all the rows that reuse a reference. One payment skips only one
-// of two repeated rows.
+// appendedHint continues a hint if a longer period would skip all the rows that reuse a reference.
 func (p *payCommand) appendedHint(review *payrun.Review) string {
 	oldest := slices.MinFunc(review.Reused, func(a, b payrun.Reuse) int { return a.EqualAt.Compare(b.EqualAt) }).EqualAt
-	if oldest.IsZero() || len(p.repeated) > 0 {
+	if oldest.IsZero() {
 		return ""
 	}
+	effect := toPay(review, review.Matches+len(review.Reused))
+	if len(p.repeated) > 0 {
+		effect = " to skip one row for each earlier payment and pay the rest"
+	}
 	return "; if the file keeps its paid rows, use --skip-duplicates --duplicate-period " + periodSince(oldest) +
-		toPay(review, review.Matches+len(review.Reused)) + ", or a period that is as long as you will use the file"
+		effect + ", or a period that is as long as you will use the file"
 }
 
 // hasGarbledRows reports whether the run would stop at a reused reference even with --recurring.

@@ -40,8 +40,11 @@ func (p *payCommand) stopFailure(review *payrun.Review) error {
 	case payrun.CauseReused:
 		return p.reusedFailure(review)
 	case payrun.CauseDuplicates:
-		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, rows),
-			p.draftFirst(review, p.repeatsFirst(f.duplicatesHint(review))))
+		hint := p.repeatsFirst(f.duplicatesHint(review))
+		if len(review.Suspects) > 0 { // such as a corrected wage, with --recurring
+			hint = "first delete each SUSPECT row that has been paid, because no flag skips it; " + hint
+		}
+		return exitError(exitDuplicates, fmt.Errorf("a matching payment exists for %d of %s"+sentNothing, review.Matches, rows), p.draftFirst(review, hint))
 	case payrun.CauseRepeatsRun:
 		return &failure{code: exitDuplicates, name: "unfinishedRun",
 			err: fmt.Errorf("an unfinished run that began on %s has paid or signed some of these rows"+sentNothing,

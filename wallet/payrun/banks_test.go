@@ -148,7 +148,9 @@ func TestRunThatPaysSomeRowsInTheReserveAssetResumesInThoseAssets(t *testing.T) 
 	o.interrupt(inReserveAsset(file, 0, 1), Stop, map[Status]int{Paid: 1, Failed: 2})
 
 	edited := file
-	edited.Rows = slices.Clone(file.Rows)
+	edited.KeepAssets = true
+	o.wantMatches(edited, 1)
+	edited.KeepAssets, edited.Rows = false, slices.Clone(file.Rows)
 	edited.Rows[1].NamesDeposit = true
 	o.wantMatches(edited, 1)
 	restarted := must(Open(o, o.dir, file))

@@ -168,6 +168,22 @@ func TestDuplicateCheckTreatsAnOrganisationsAccountsAsOnePayer(t *testing.T) {
 	}
 }
 
+func TestPendingCollectionFromAnotherCustomerIsNotADuplicate(t *testing.T) {
+	o := newOffice(t)
+	collect := func(customer byte) ledger.Body {
+		p := o.plan("Subscription")
+		p.Payer, p.Spender = crypto.Address{customer}, o.signer.Address()
+		return ledger.Body{Sender: p.Spender, Nonce: ledger.Nonce(customer), Op: p.Transfer(p.AllRows())}
+	}
+	o.pending = []*ledger.Tx{{Hash: crypto.Hash{1}, Body: collect(1)}}
+	for customer, want := range map[byte]int{1: 1, 2: 0} {
+		found, err := Compare(t.Context(), o, new(collect(customer)), CompareOptions{Period: time.Hour, Checks: func(crypto.Address) bool { return true }})
+		if err != nil || len(found) != want {
+			t.Errorf("customer %d: got %+v, %v", customer, found, err)
+		}
+	}
+}
+
 // balanced simulates a load balancer that sends history queries to a pruned node and status queries to an unpruned node.
 type balanced struct{ *office }
 

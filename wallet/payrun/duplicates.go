@@ -157,7 +157,7 @@ func (s *search) add(ctx context.Context, o origin, reported map[txLeg]int, paym
 // addPayment counts a payment once, whichever sources report it. `reported` counts the legs that the same source has
 // reported before.
 func (s *search) addPayment(o origin, reported map[txLeg]int, p payment) {
-	if !s.resembles(p.Leg) || o.hash != nil && s.own[*o.hash] {
+	if p.From != s.Payer || !s.resembles(p.Leg) || o.hash != nil && s.own[*o.hash] {
 		return
 	}
 	if o.run != nil && o.run.state != ended && s.identical()[normal(p.Leg)] {

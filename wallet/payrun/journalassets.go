@@ -13,7 +13,7 @@ import (
 
 // adoptJournalAssets changes rows to their reserve asset, if that gives the plan of an unfinished run.
 func (r *Run) adoptJournalAssets() error {
-	if !slices.ContainsFunc(r.Rows, hasDepositAsset) {
+	if r.KeepAssets || !slices.ContainsFunc(r.Rows, hasDepositAsset) {
 		return nil
 	}
 	if _, err := os.Stat(r.journal.path); err == nil {

@@ -163,7 +163,10 @@ func TestOldFileListsItsGarbledRowsToo(t *testing.T) {
 	o.pay(withAmounts(o.plan("INV-1", "MÃ¼ller 7"), 1, 2), Stop, map[Status]int{Paid: 2})
 	o.age()
 	for range 2 { // without and with the cache
-		o.wantReused(withAmounts(o.plan("INV-1", "Müller 7", "Müller 8"), 1, 2, 2), hour, 0, 1)
+		review := o.wantReused(withAmounts(o.plan("INV-1", "Müller 7", "Müller 8"), 1, 2, 2), hour, 0, 1)
+		if review.Reused[0].EqualAt.IsZero() || !review.Reused[1].EqualAt.IsZero() {
+			t.Errorf("a longer period skips only the first row: %+v", review.Reused)
+		}
 	}
 	o.wantReused(withAmounts(o.plan("INV-2", "Müller 7"), 1, 2), hour) // nothing shows that this file is old
 }

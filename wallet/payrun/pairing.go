@@ -37,6 +37,11 @@ func (p payment) withReference(reference string) ledger.Leg {
 	return p.Leg
 }
 
+// hasOtherInvoice reports whether two payments have invoice texts, and those differ.
+func (p payment) hasOtherInvoice(other payment) bool {
+	return p.invoice != "" && other.invoice != "" && p.invoice != other.invoice
+}
+
 // withoutAmount returns the payee, asset and normal reference of a payment.
 func (p payment) withoutAmount() ledger.Leg {
 	p.Amount = ledger.Amount{}

@@ -17,7 +17,7 @@ import (
 // file is one if it has an equal payment since that file was first paid.
 type Reuse struct {
 	Row int
-	// EqualAt is the time of the earlier payment if that has the row's amount and is before the period, and otherwise zero.
+	// EqualAt is the time of the earlier payment if a longer period would skip the row, and otherwise zero.
 	EqualAt time.Time
 	// LastPaid is the time of the latest payment that the row may repeat, or zero if none is known to have been made.
 	LastPaid time.Time
@@ -25,9 +25,10 @@ type Reuse struct {
 	Garbled bool
 }
 
-func (m match) reuse(row int) Reuse {
-	r := Reuse{Row: row, Garbled: m.evidence == sameAmount}
-	if m.evidence == beforePeriod && !m.pending() {
+func (m match) reuse(index int, row payment) Reuse {
+	r := Reuse{Row: index, Garbled: m.evidence == sameAmount}
+	isSpelling := m.Reference == row.Reference || compact(m.Reference) == compact(row.Reference) || words(m.Reference) == words(row.Reference)
+	if m.evidence == beforePeriod && !m.pending() && isSpelling && !m.hasOtherInvoice(row) {
 		r.EqualAt = time.Unix(int64(m.time), 0)
 	}
 	if m.lastPaid != 0 {

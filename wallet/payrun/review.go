@@ -350,7 +350,7 @@ func (r *Run) markDuplicates(ctx context.Context, status *wire.Status, o ReviewO
 				reason += "; the latest similar payment was made on " + describe.UTC(m.lastPaid)
 			}
 			r.Results[row] = Result{Duplicate, m.hash, reason}
-			review.Reused = append(review.Reused, m.reuse(row))
+			review.Reused = append(review.Reused, m.reuse(row, r.payment(row)))
 			continue
 		}
 		if m.evidence >= sameAmount {

@@ -67,6 +67,8 @@ type Plan struct {
 	Message string // the digest of the file's message ID; may be empty
 	Memo    string // of every transaction
 	Atomic  bool   // one transaction for all rows, instead of one for each
+	// KeepAssets prevents Open from resuming a run that pays some of the rows in their reserve asset.
+	KeepAssets bool
 
 	assets assetMap // set by the duplicate check
 }

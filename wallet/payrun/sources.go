@@ -270,7 +270,7 @@ func (r rule) match(row payment, payments keyedPayments, old bool) (m match, app
 		return match{candidate: c, evidence: otherAmount, reused: true}, true
 	case old:
 		return match{candidate: c, evidence: beforePeriod, reused: true}, true
-	case c.invoice != "" && row.invoice != "" && c.invoice != row.invoice:
+	case c.hasOtherInvoice(row):
 		return match{candidate: c, evidence: otherInvoice}, !c.isNamedByText()
 	}
 	return match{candidate: payments.latest, evidence: sameReference}, true
