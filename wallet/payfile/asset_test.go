@@ -90,3 +90,14 @@ func TestFileListsTheAssetsThatOnlyACurrencySelects(t *testing.T) {
 		}
 	}
 }
+
+func TestRowRecordsWhetherItNamesItsDepositAsset(t *testing.T) {
+	o := options(t)
+	o.Assets = []string{"NORD"}
+	for cells, want := range map[string]bool{"1,,": false, "1,,USD": false, "$1,,": false, "1,nord,USD": true, "1,,NORD": true, "1 NORD,,": true} {
+		f, err := Read(write(t, toBob("amount,asset,currency\n"+cells)), o)
+		if err != nil || len(f.Rows) != 1 || f.Rows[0].NamesDeposit != want {
+			t.Errorf("%s: got %+v, %v", cells, f, err)
+		}
+	}
+}

@@ -138,7 +138,7 @@ func (r *reader) readRow(row csvfile.Row, amount amountCell, headerUnit string, 
 		r.file.Doubts = append(r.file.Doubts, csvfile.Problem{Line: row.Line, Cause: err.Error()})
 	}
 	read := Row{Line: row.Line, To: to, Asset: asset, Amount: units, Reference: strings.Clone(cells[columnReference])}
-	if name := cmp.Or(cells[columnAsset], cells[columnCurrency]); !asset.Reserve.IsZero() {
+	if name := cmp.Or(cells[columnAsset], cells[columnCurrency], amount.unit, headerUnit); !asset.Reserve.IsZero() {
 		read.NamesDeposit = strings.EqualFold(name, asset.Symbol) || strings.EqualFold(name, asset.Address.String())
 	}
 	return read
