@@ -48,7 +48,7 @@ func (p *payCommand) execute(ctx context.Context) error {
 	plan.Message = p.file.Message
 	plan.Memo = p.flags.memo
 	plan.Atomic = p.flags.atomic
-	plan.KeepAssets = p.flags.skip // the flag for an edited file, whose assets may have been changed on purpose
+	plan.KeepAssets = p.flags.skip && !p.flags.resume // the flags for an edited file, whose assets may have been changed on purpose
 	if p.repeated, err = plan.RepeatedRows(ctx, p.node); err != nil {
 		return err
 	}

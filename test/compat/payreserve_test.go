@@ -33,6 +33,7 @@ func TestPayCommandResumesAnOldRunInItsReserveAndDepositAssets(t *testing.T) {
 		{"paid row without a currency", []int{0}, []string{inDeposit}},
 		{"unsigned row without a currency", []int{last}, []string{inDeposit}},
 		{"expected totals", []int{last}, append(totals, inDeposit)},
+		{"skipping duplicates", []int{last}, []string{inDeposit, skipFlag}},
 		{"no selected asset", nil, nil},
 	}
 	n := newBankNetwork(t, thisBuild, len(cases))
@@ -46,7 +47,11 @@ func TestPayCommandResumesAnOldRunInItsReserveAndDepositAssets(t *testing.T) {
 			inFlight := c.interrupt(ninth.Name, file, interruption{flags: test.flags, confirmed: 2, inFlight: 10})
 			c.deliver(inFlight[:4])
 
-			c.run(thisBuild, file.with(test.flags...), 0)
+			flags := test.flags
+			if slices.Contains(flags, skipFlag) { // the changelog's upgrade step
+				flags = append(flags, resumeFlag)
+			}
+			c.run(thisBuild, file.with(flags...), 0)
 			c.wantPaid(want)
 
 			c.deliver(inFlight) // the killed run's transactions arrive late

@@ -74,6 +74,7 @@ func (c *checker) askAboutDisplacements() {
 			advice = "fill in the asset column in the rows with " + code
 		}
 		c.file.ambiguous = append(c.file.ambiguous, csvfile.Problem{
-			Cause: fmt.Sprintf("%s in the currency column can mean the asset %[1]s, or %s from --asset: %s", code, selected, advice)})
+			Cause: fmt.Sprintf("%s in the currency column can mean the asset %[1]s, or %s from --asset: %s; "+
+				"before you change a row to %[2]s, delete it if it has been paid in %[1]s, or it is paid again", code, selected, advice)})
 	}
 }

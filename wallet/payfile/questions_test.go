@@ -24,7 +24,7 @@ func TestCodeThatCanMeanTwoAssetsIsAQuestion(t *testing.T) {
 		{"EURC", "", "amount,currency\n1,EUR\n2,EURC", "EUR EURC", "to pay EURC, replace EUR with EURC"},
 		{"EURC", "", "amount,currency\n1,EURC\n2,EURC", "EURC EURC", ""},
 		{"EURC", "currency=asset", "amount,currency\n1,EUR\n2,EURC", "EUR EURC", ""},
-		{"OST", "", "amount,currency,asset\n1,EUR,\n2,EUR,OST", "EUR OST", "fill in the asset column in the rows with EUR"},
+		{"OST", "", "amount,currency,asset\n1,EUR,\n2,EUR,OST", "EUR OST", "in the rows with EUR; before you change a row to OST, delete it if it has been paid in EUR"},
 		{"OST", "", "amount,currency,asset\n1,EUR,OST\n2,EUR,OST", "OST OST", ""},
 
 		{"", "", "amount,currency\n1,EUR\n2,EURC", "EUR EURC", ""},
