@@ -35,7 +35,7 @@ func searchOld(ctx context.Context, searches []*search, sources *sourceIndex, op
 	slices.SortStableFunc(o.unread, func(a, b searchedFile) int { return a.file.ModTime().Compare(b.file.ModTime()) })
 	var from time.Time
 	if slices.ContainsFunc(open, func(row int) bool { return needsOldFile(sources.plan.leg(row)) }) {
-		if err := o.findFirst(ctx, searches[0].options.OnDuplicate == Skip); err != nil || sources.firstPaid.IsZero() {
+		if err := o.findFirst(ctx); err != nil || sources.firstPaid.IsZero() {
 			return err
 		}
 		from = sources.firstPaid
@@ -58,11 +58,11 @@ type searchedFile struct {
 }
 
 // findFirst completes sources.firstPaid. No payment ends this pass, so a later one cannot hide an earlier one.
-func (o *oldSearch) findFirst(ctx context.Context, skipping bool) error {
+func (o *oldSearch) findFirst(ctx context.Context) error {
 	o.wanted, o.waiting = map[fingerprint]int{}, map[ledger.Leg][]fingerprint{}
 	for _, row := range o.sources.rows {
 		leg := o.sources.plan.leg(row)
-		if o.want(ledger.Leg{}, referenceFingerprints(leg)...); skipping && !hasReference(leg) {
+		if o.want(ledger.Leg{}, referenceFingerprints(leg)...); o.sources.skipping && !hasReference(leg) {
 			o.want(ledger.Leg{}, skippedFingerprint(leg))
 		}
 	}
@@ -146,7 +146,7 @@ func (s *search) readParts(ctx context.Context, file *journalFile, old bool, rel
 		if e.Status == Paid {
 			all = append(all, draftPart{origin: o, payments: c.payments(e.Rows, legsOf(&a.tx.Body)...)})
 		} else if e.Status == Skipped && e.Leg != nil {
-			o.skipped = s.options.OnDuplicate == Skip
+			o.skipped = true
 			all = append(all, draftPart{origin: o, payments: c.payments(e.Rows, *e.Leg)})
 		}
 		return nil

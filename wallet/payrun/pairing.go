@@ -60,7 +60,7 @@ type origin struct {
 	nonce      *ledger.Nonce  // of a journaled draft that the sender can still replace; otherwise nil
 	payer      crypto.Address // set by Compare, which treats several accounts as one payer
 	undated    bool           // the payment was signed before the period, and the node cannot tell its outcome
-	skipped    bool           // by an earlier run, and this run skips too, so the file probably keeps its paid rows
+	skipped    bool           // by the run that began at started
 	started    time.Time      // of the journal or draft in which a payment from before the period was found
 }
 

@@ -40,7 +40,7 @@ func (m match) reuse(index int, row payment) Reuse {
 // reuseIndex returns a sourceIndex in which rows find the candidates whose references they reuse. Unlike a duplicate, such a row
 // does not use up its payment. Each journal is one source, and so is the node, so that a row has few matches.
 func (s *search) reuseIndex(rows []int, candidates []*candidate) *sourceIndex {
-	x := &sourceIndex{plan: s.Plan, rows: rows, onlyReuses: true}
+	x := &sourceIndex{plan: s.Plan, rows: rows, onlyReuses: true, skipping: s.options.OnDuplicate == Skip}
 	for _, c := range candidates {
 		id := crypto.Hash{1}
 		if c.run != nil {

@@ -141,6 +141,8 @@ type sourceIndex struct {
 	rows []int
 	// onlyReuses omits the duplicates and conflicts, because a run pairs those one to one.
 	onlyReuses bool
+	// skipping means that the run skips duplicates, so a row that an earlier run has skipped shows that the file keeps its paid rows.
+	skipping bool
 	// Both are nil until a payment is added. Each row has its keys in the order of the rules.
 	byKey map[ruleKey]*keyedSources
 	byRow map[int][]*keyedSources
@@ -184,7 +186,7 @@ func (x *sourceIndex) add(s source, c *candidate, isCopy bool) {
 			continue
 		}
 		keyed.sources[s] = keyed.sources[s].with(c)
-		if began := c.began(); s.old && (key.rule == byReference || c.skipped) && (x.firstPaid.IsZero() || began.Before(x.firstPaid)) {
+		if began := c.began(); s.old && (key.rule == byReference || c.skipped && x.skipping) && (x.firstPaid.IsZero() || began.Before(x.firstPaid)) {
 			x.firstPaid = began
 		}
 	}
@@ -217,7 +219,7 @@ func (o origin) began() time.Time {
 // countsAsOld reports whether a payment from before the period counts, because it was made or skipped after the file had
 // first been paid.
 func (o origin) countsAsOld(firstPaid time.Time) bool {
-	return !firstPaid.IsZero() && max(o.unixTime(), o.started.Unix()) >= firstPaid.Unix()
+	return !firstPaid.IsZero() && (o.unixTime() >= firstPaid.Unix() || o.skipped && !o.started.Before(firstPaid))
 }
 
 // matches returns all the matches of a row that an account pays. The closest come first, and then the latest.
