@@ -15,6 +15,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
+	"github.com/tallystick/tallystick/wallet/payfile"
 )
 
 // pastRun is a finished run. A run that has skipped its rows records their original time.
@@ -118,7 +119,7 @@ func (a archive) stoppedLegs(p Plan, stored bool) (rows []int) {
 
 // drawFile returns a file without repeated rows, whose invoices often recur in other files.
 func (o *office) drawFile(t *rapid.T) Plan {
-	p := o.plan(rapid.SliceOfN(rapid.SampledFrom([]string{"", "", "-", "INV-1", "inv 01", "INV-2", "Müller", "MÃ¼ller"}), 1, 3).Draw(t, "references")...)
+	p := o.plan(rapid.SliceOfN(rapid.SampledFrom([]string{"", "", "-", "INV-1", "inv 01", "INV-2", "Müller", "MÃ¼ller"}), 2, 4).Draw(t, "references")...)
 	for i := range p.Rows {
 		p.Rows[i].Amount = ledger.NewAmount(rapid.Uint64Range(1, 2).Draw(t, "amount"))
 	}
@@ -128,13 +129,25 @@ func (o *office) drawFile(t *rapid.T) Plan {
 	return p
 }
 
+// drawPastFile returns a file that is often the given one, or one of its rows.
+func (o *office) drawPastFile(t *rapid.T, file Plan) Plan {
+	switch rapid.SampledFrom([]string{"same", "one row", "other"}).Draw(t, "past file") {
+	case "one row":
+		file.Rows = []payfile.Row{rapid.SampledFrom(file.Rows).Draw(t, "row")}
+	case "other":
+		file = o.drawFile(t)
+	}
+	file.Memo = "past" // so that it is another run
+	return file
+}
+
 // drawArchive returns runs of up to four months ago. The files' times can be in any order, as after a restore.
-func (o *office) drawArchive(t *rapid.T, maySkip bool) archive {
+func (o *office) drawArchive(t *rapid.T, file Plan, maySkip bool) archive {
 	a, now := archive{office: o}, time.Now()
 	for i := range rapid.IntRange(1, 5).Draw(t, "runs") {
 		paid := now.AddDate(0, 0, -1-30*rapid.IntRange(0, 4).Draw(t, "months")).Add(-time.Duration(i) * time.Minute)
 		written := now.AddDate(0, 0, -rapid.IntRange(1, 200).Draw(t, "days since it was written"))
-		a.runs = append(a.runs, pastRun{o.drawFile(t), paid, written, maySkip && rapid.Bool().Draw(t, "skipped")})
+		a.runs = append(a.runs, pastRun{o.drawPastFile(t, file), paid, written, maySkip && rapid.Bool().Draw(t, "skipped")})
 	}
 	return a
 }
@@ -142,11 +155,15 @@ func (o *office) drawArchive(t *rapid.T, maySkip bool) archive {
 func TestFurtherEarlierPaymentNeverMakesARowPayable(t *testing.T) {
 	o := newOffice(t)
 	rapid.Check(t, func(t *rapid.T) {
-		more, file := o.drawArchive(t, true), o.drawFile(t)
-		on := rapid.SampledFrom([]OnDuplicate{Stop, Skip}).Draw(t, "flag")
-		before, after := archive{o, more.runs[:len(more.runs)-1]}.unpayableRows(t, file, on), more.unpayableRows(t, file, on)
-		if slices.ContainsFunc(before, func(row int) bool { return !slices.Contains(after, row) }) {
-			t.Fatalf("the rows %v were not payable, but after the last run only %v are not", before, after)
+		file, on := o.drawFile(t), rapid.SampledFrom([]OnDuplicate{Stop, Skip}).Draw(t, "flag")
+		runs := o.drawArchive(t, file, true).runs
+		var before []int
+		for i := range runs {
+			after := archive{o, runs[:i+1]}.unpayableRows(t, file, on)
+			if slices.ContainsFunc(before, func(row int) bool { return !slices.Contains(after, row) }) {
+				t.Fatalf("the rows %v were not payable, but after run %d only %v are not", before, i, after)
+			}
+			before = after
 		}
 	})
 }
@@ -154,7 +171,8 @@ func TestFurtherEarlierPaymentNeverMakesARowPayable(t *testing.T) {
 func TestRunsAndDraftsStopTheSameRows(t *testing.T) {
 	o := newOffice(t)
 	rapid.Check(t, func(t *rapid.T) {
-		a, file := o.drawArchive(t, false), o.drawFile(t)
+		file := o.drawFile(t)
+		a := o.drawArchive(t, file, false)
 		want := fmt.Sprint(a.unpayableRows(t, file, Stop))
 		for _, stored := range []bool{false, true} {
 			if got := fmt.Sprint(a.stoppedLegs(file, stored)); got != want {
