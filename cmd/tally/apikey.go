@@ -53,10 +53,10 @@ func newAPIKeyNew() *cobra.Command {
 		Short: "Generate an API key for a client of the node",
 		Long: "Generate a random API key and show it once, together with its entry for the file named by rpc.keys_file. " +
 			"The entry contains only the key's hash. With --file, the entry is appended to that file. Servers load the file within seconds of a change.\n\n" +
-			"A key for a customer needs --account. Without it, the key is unbound and can read every account. " +
+			"Bind a customer's key to the customer's addresses with --account. With `--account all`, the key is unbound and can read every account. " +
 			"A bound key has limits by default, and can submit only a customer's operations. An unbound key has no such defaults.",
-		Example: "  tally apikey new --name bank-a-backoffice --scope read,submit\n" +
-			"  tally apikey new --name auditor --scope read --rate 20 --file /srv/tally/apikeys.toml\n" +
+		Example: "  tally apikey new --name bank-a-backoffice --scope read,submit --account all\n" +
+			"  tally apikey new --name auditor --scope read --account all --rate 20 --file /srv/tally/apikeys.toml\n" +
 			"  tally apikey new --name acme --scope read,submit --account 0x70997970C51812dc3A010C7d01b50e0d17dc79C8 --expires 90d",
 	}
 	var f apiKeyFlags
@@ -65,7 +65,8 @@ func newAPIKeyNew() *cobra.Command {
 		"comma-separated `SCOPES`: read, submit (send transactions) or admin (for the operator; exempt from limits)")
 	// A StringSlice flag would ignore an empty value, such as an unset shell variable.
 	c.Flags().StringArrayVar(&f.accounts, "account", nil,
-		"bind the key to the account with this `ADDRESS`, so that it sees no other customer's payments; can be repeated")
+		"bind the key to the account with this `ADDRESS`, so that it sees no other customer's payments; can be repeated; "+
+			"all makes a key for your own staff or programs, which can read the whole ledger")
 	c.Flags().StringVar(&f.expires, "expires", "", "expiry `TIME`, such as 2027-01-31T12:00:00Z; "+
 		"a date, which means the end of that day (UTC); or a duration, such as 90d")
 	c.Flags().IntVar(&f.rate, "rate", 0, "the `NUMBER` of calls per second allowed for the key, "+
@@ -82,7 +83,7 @@ func newAPIKeyNew() *cobra.Command {
 	limit(&f.limits.MaxSubscriptions, "max-subscriptions", "subscriptions that the key can have at once", apikey.CustomerLimits.MaxSubscriptions)
 	limit(&f.limits.MaxWaiting, "max-waiting", "the key's calls that can wait for receipts at once", apikey.CustomerLimits.MaxWaiting)
 	path := c.Flags().String("file", "", "the keys `FILE` to append the entry to; created if missing")
-	required(c, "name")
+	required(c, "name", "account")
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		key, secret, err := f.generate(c)
 		if err != nil {
@@ -120,10 +121,8 @@ func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string,
 	if f.rate < 0 || f.burst < 0 || f.burst > 0 && f.rate == 0 {
 		return key, "", errors.New("--rate and --burst must not be negative, and --burst requires --rate")
 	}
-	if c.Flags().Changed("account") {
-		if key.Binding, err = parseKeyAccounts(f.accounts); err != nil {
-			return key, "", fmt.Errorf("--account: %w", err)
-		}
+	if key.Binding, err = parseKeyAccounts(f.accounts); err != nil {
+		return key, "", fmt.Errorf("--account: %w", err)
 	}
 	if c.Flags().Changed("expires") {
 		if key.Expires, err = parseKeyExpiry(f.expires, time.Now()); err != nil {
@@ -149,10 +148,18 @@ func (f *apiKeyFlags) generate(c *cobra.Command) (key apikey.Key, secret string,
 	return key.WithDefaults(), secret, key.Validate()
 }
 
-// parseKeyAccounts parses the values of --account. Each value is an address or a comma-separated list.
+// parseKeyAccounts parses the values of --account. Each value is an address or a comma-separated list. It returns nil
+// if the only value is "all".
 func parseKeyAccounts(values []string) (*apikey.Binding, error) {
+	texts := strings.Split(strings.Join(values, ","), ",")
+	if slices.Contains(texts, "all") {
+		if len(texts) > 1 {
+			return nil, errors.New("all cannot be combined with other values: give either the customer's addresses, or all for the whole ledger")
+		}
+		return nil, nil
+	}
 	var accounts []crypto.Address
-	for text := range strings.SplitSeq(strings.Join(values, ","), ",") {
+	for _, text := range texts {
 		if strings.TrimSpace(text) == "" {
 			return nil, errors.New("an address is empty: give the customer's address, and check for an unset shell variable")
 		}

@@ -116,8 +116,8 @@ func homesWithEveryTextFile(t *testing.T) string {
 	in := func(name string) string { return filepath.Join(dir, name) }
 	tallyHere(t, "signer", "init", "--home", in("signer"))
 	tallyHere(t, "signer", "init", "--home", in("hsm"))
-	tallyHere(t, "apikey", "new", "--name", "erp", "--file", in("stopped/api-keys.toml"))
-	tallyHere(t, "apikey", "new", "--name", "staff", "--file", in("stopped/explorer-keys.toml"))
+	tallyHere(t, "apikey", "new", "--account", "all", "--name", "erp", "--file", in("stopped/api-keys.toml"))
+	tallyHere(t, "apikey", "new", "--account", "all", "--name", "staff", "--file", in("stopped/explorer-keys.toml"))
 	testca.New(t).Install("localhost", in("stopped/tls.crt"), in("stopped/tls.key"))
 	for name, text := range map[string]string{
 		"stopped/config.toml": `rpc = {keys_file = "api-keys.toml", tls_cert = "tls.crt", tls_key = "tls.key"}

@@ -182,7 +182,7 @@ await compareCaptures("Deposits", far, captured);
 
 if (process.env.EXTENDED) {
   const keys = path.join(dir, "apikeys.toml");
-  const newKey = async (...flags) => JSON.parse(await start(old, ["apikey", "new", "--json", "--file", keys, ...flags]).output).secret;
+  const newKey = async (...flags) => JSON.parse(await start(builds[1], ["apikey", "new", "--json", "--account", "all", "--file", keys, ...flags]).output).secret;
   const key = await newKey("--name", "limited", "--scope", "read", ...keyLimits);
   const unlimited = await newKey("--name", "unlimited", "--scope", "read,submit");
   await node.stop();

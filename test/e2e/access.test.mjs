@@ -24,7 +24,7 @@ function tally(...args) {
 }
 
 const newKey = (name, scope, ...more) =>
-  JSON.parse(tally("apikey", "new", "--json", "--name", name, "--scope", scope, "--file", keysFile(), ...more)).secret;
+  JSON.parse(tally("apikey", "new", "--json", "--name", name, "--scope", scope, "--account", "all", "--file", keysFile(), ...more)).secret;
 
 const keys = {};
 

@@ -69,7 +69,7 @@ export class Team {
   }
 
   async newKey(name, scope) {
-    return JSON.parse(await this.tally("apikey", "new", "--json", "--file", "keys.toml", "--name", name, "--scope", scope)).secret;
+    return JSON.parse(await this.tally("apikey", "new", "--json", "--file", "keys.toml", "--name", name, "--scope", scope, "--account", "all")).secret;
   }
 
   async startService() {

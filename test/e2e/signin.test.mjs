@@ -52,7 +52,7 @@ async function signIn(page, key) {
 const shows = (page, text) => page.locator("main").getByText(text).first().waitFor();
 
 before(async () => {
-  staffKey = newKey("staff", "--scope", "read,submit");
+  staffKey = newKey("staff", "--scope", "read,submit", "--account", "all");
   for (const customer of [alice, bob]) customer.key = newKey(customer.name, "--scope", "read", "--account", customer.address);
   // Wait for both even if one fails, so that `after` can stop the other.
   for (const { reason } of await Promise.allSettled([openBrowsers(), startLedger()])) if (reason) throw reason;

@@ -39,7 +39,7 @@ export const [coin, token] = info.assets;
 // The employer and the stranger have no key that a test gives to a wallet. Each customer's URL is bound to its account.
 export const [employer, stranger] = info.accounts;
 export const customers = info.accounts.slice(2, 4).map((a, i) => ({ ...a, url: newKey(`customer-${i}`, "--account", a.address) }));
-export const staff = newKey("staff");
+export const staff = newKey("staff", "--account", "all");
 
 let log = "";
 const node = spawn(binary, ["start", "--home", path.join(dir, "net", "node0")], {

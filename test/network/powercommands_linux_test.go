@@ -49,7 +49,7 @@ func TestPowerCutAfterACommandKeepsTheFilesItWrote(t *testing.T) {
 		"signer init --home DIR/b/signer",
 		"signer invite --home DIR/c/signer",
 		"key new --light --keys DIR/d/keys",
-		"apikey new --name clerk --file DIR/keys.toml",
+		"apikey new --name clerk --account all --file DIR/keys.toml",
 		"snapshot export --home HOME DIR/ledger.snapshot",
 		"archive create --home HOME DIR/e/archive",
 		"backup --home HOME DIR/backup",

@@ -186,7 +186,7 @@ func (r *rehearsal) setUpReplica() {
 		"backoffice": {"--scope", "read,submit", "--rate", "500"},
 	} {
 		var key struct{ Secret string }
-		command := slices.Concat([]string{"apikey", "new", "--json", "--name", name, "--file", r.file("apikeys.toml")}, flags)
+		command := slices.Concat([]string{"apikey", "new", "--json", "--name", name, "--account", "all", "--file", r.file("apikeys.toml")}, flags)
 		r.must(json.Unmarshal([]byte(r.runOnHost(officeReplica, command...)), &key))
 		write(r.t, r.file(name+".key"), key.Secret)
 	}

@@ -146,7 +146,7 @@ func (m *maker) newAPIKey(name, scopes string, flags ...string) string {
 
 // configureNode gives the node its ports, an API key, an explorer and a webhook.
 func (m *maker) configureNode() {
-	m.apiKey = m.newAPIKey("all", "read,submit,admin")
+	m.apiKey = m.newAPIKey("all", "read,submit,admin", "--account", "all")
 	m.write(m.homeName+"/erp.secret", "a secret that nobody needs to keep\n")
 	m.writeWebhook("from = 0\n")
 	m.configure(map[string]string{

@@ -46,6 +46,7 @@ type allowance struct {
 var allowed = []allowance{
 	{Commands, `tally pay --asset: the type changed from string (without a value: "") to stringArray ("")`, "the flag can be given once for each currency"},
 	{Commands, `tally pay --asset: the default changed from "" to "[]"`, "omitting the flag still selects no asset"},
+	{Commands, "tally apikey new --account: new constraint bash_completion_one_required_flag true", "a forgotten flag does not give a customer the whole ledger"},
 	{Settings, "rpc.max_batch: set by default it was 100, and is 1000", "indexers send batches up to go-ethereum's limit, which were rejected"},
 }
 

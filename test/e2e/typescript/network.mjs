@@ -22,8 +22,8 @@ const keysFile = path.join(scratch, "apikeys.toml");
 const newKey = (name, ...flags) => JSON.parse(execFileSync(binary, ["apikey", "new", "--json", "--file", keysFile, "--name", name, ...flags])).secret;
 export const customer = newAddress();
 export const keys = {
-  staff: newKey("staff", "--scope", "read,submit"),
-  reader: newKey("reader", "--scope", "read"),
+  staff: newKey("staff", "--scope", "read,submit", "--account", "all"),
+  reader: newKey("reader", "--scope", "read", "--account", "all"),
   customer: newKey("customer", "--scope", "read", "--account", customer),
   payer: newKey("payer", "--scope", "read,submit", "--account", "0xa0Ee7A142d267C1f36714E4a8F75612F20a79720"), // wallets[9]
 };
