@@ -55,17 +55,18 @@ type keyHolder struct {
 	running *keySlots // nil: no connection limit
 }
 
-// keySlots limits the ordinary calls of a key that has a connection limit.
+// keySlots limits the calls of a key that has a connection limit.
 type keySlots struct {
-	started Semaphore // the calls that may hold a slot of Server.RunningCalls
-	active  Semaphore // those of them that may use a processor
+	started   Semaphore // the calls that may hold a slot of Server.RunningCalls
+	active    Semaphore // those of them that may use a processor
+	searching Semaphore // the calls that may hold a slot of Server.Searches
 }
 
 // minKeyCalls is the number of calls that a key can start concurrently, however low its connection limit is.
 const minKeyCalls = 16
 
-// activeKeyCalls returns the size of keySlots.active. More calls would not finish sooner, and each step of consensus would
-// wait for a processor behind all of them.
+// activeKeyCalls returns the size of keySlots.active and keySlots.searching. More calls would not finish sooner, and
+// each step of consensus would wait for a processor behind all of them.
 func activeKeyCalls() int { return max(runtime.GOMAXPROCS(0), 2) }
 
 // SetAccess replaces the access rules, starting with the next call. If a client has lost a permission or its
@@ -102,7 +103,10 @@ func newHolder(k apikey.Key, before *access) *keyHolder {
 	if k.MaxConnections == was.MaxConnections {
 		h.running = was.running
 	} else if k.MaxConnections > 0 {
-		h.running = &keySlots{started: NewSemaphore(max(k.MaxConnections, minKeyCalls)), active: NewSemaphore(activeKeyCalls())}
+		h.running = &keySlots{
+			started: NewSemaphore(max(k.MaxConnections, minKeyCalls)),
+			active:  NewSemaphore(activeKeyCalls()), searching: NewSemaphore(activeKeyCalls()),
+		}
 	}
 	return h
 }

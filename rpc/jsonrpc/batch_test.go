@@ -32,7 +32,7 @@ func TestBatchStopsWhenCallerDisconnects(t *testing.T) {
 	if told, cancelled := strings.Count(text, `"result"`), strings.Count(text, `"name":"cancelled"`); made != 2 || told != 2 || cancelled != 7 {
 		t.Errorf("%d calls were made, %d told and %d cancelled: %s", made, told, cancelled, text)
 	}
-	if unsent := s.unsent.Load(); unsent != 0 {
+	if unsent := s.options.Memory.Reserved(); unsent != 0 {
 		t.Errorf("%d bytes are counted still", unsent)
 	}
 }

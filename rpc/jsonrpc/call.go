@@ -4,13 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -18,7 +18,7 @@ import (
 // is empty if all calls are notifications, the call is suspended, or m.stream is the response. Call release after
 // sending a response.
 func (s *Server) answer(ctx context.Context, m *message) []byte {
-	m.began, m.bytesLeft = time.Now(), MaxBatchResponse
+	m.began, m.bytesLeft, m.memory = time.Now(), MaxBatchResponse, s.options.Memory.For(m.grant.key)
 	if len(m.calls) == 0 {
 		return m.response
 	}
@@ -49,8 +49,7 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 	return joinResponses(slices.Values(responses))
 }
 
-// call acquires a concurrency slot, runs the method's handler, and returns its result or an *Error. If the
-// handler suspends the call, Server.resume finishes it.
+// call runs a call, and returns its result or an *Error. If the handler suspends the call, Server.resume finishes it.
 func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage, *Error) {
 	if c.refused != nil {
 		s.metrics.observe("invalid", 0, c.refused)
@@ -64,17 +63,34 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage
 		return nil, s.observe(c.method, started, KindShuttingDown.Plain())
 	}
 	var result json.RawMessage
-	leave, e := s.acquire(ctx, m, c.method)
-	if e == nil {
-		result, e = s.produce(m, c.method, func() (any, error) { return s.handle(ctx, m, c) })
-		if m.suspended != nil {
-			m.leave = leave
-			return nil, nil
+	var e *Error
+	_ = s.retry(ctx, m, func() error { // e has the error
+		if result, e = s.attempt(ctx, m, c); e != nil && e.full != nil && c.method.onlyReads() {
+			return e.full
 		}
-		leave()
+		return nil
+	})
+	if m.suspended != nil {
+		return nil, nil
 	}
+	m.memory.EndWork()
 	s.calls.end()
 	return result, s.observe(c.method, started, e)
+}
+
+// attempt runs a call's handler in a concurrency slot. A suspended call keeps the slot.
+func (s *Server) attempt(ctx context.Context, m *message, c *call) (json.RawMessage, *Error) {
+	leave, e := s.acquire(ctx, m, c.method)
+	if e != nil {
+		return nil, e
+	}
+	result, e := s.produce(ctx, m, c.method, func() (any, error) { return s.handle(ctx, m, c) })
+	if m.suspended != nil {
+		m.leave = leave
+	} else {
+		leave()
+	}
+	return result, e
 }
 
 // observe records a finished call in the metrics, and returns its error in the method's format.
@@ -89,7 +105,7 @@ func (s *Server) observe(method *Method, started time.Time, e *Error) *Error {
 
 // produce encodes the result of run, or sets m.suspended or m.stream. Internal failures are logged here; the
 // client learns only that the call failed.
-func (s *Server) produce(m *message, method *Method, run func() (any, error)) (result json.RawMessage, e *Error) {
+func (s *Server) produce(ctx context.Context, m *message, method *Method, run func() (any, error)) (result json.RawMessage, e *Error) {
 	defer func() {
 		if crash := recover(); crash != nil {
 			s.options.Logger.Error("rpc method crashed", "method", method.Name, "panic", crash, "stack", string(debug.Stack()))
@@ -100,11 +116,15 @@ func (s *Server) produce(m *message, method *Method, run func() (any, error)) (r
 	if m.suspended, _ = value.(*suspendedCall); m.suspended != nil {
 		return nil, nil
 	}
+	if err == nil {
+		err = s.fitReceipt(ctx, m, value)
+	}
 	if err != nil {
 		return nil, s.explain(method.Name, err)
 	}
-	if result, ok := value.(acceptedResult); ok {
-		return json.RawMessage(result), nil
+	if accepted, ok := value.(acceptedResult); ok {
+		m.stream = accepted.stream
+		return accepted.text, nil
 	}
 	if stream, ok := value.(Stream); ok {
 		if m.calls[0].id != nil { // a notification gets no response
@@ -128,16 +148,29 @@ func (s *Server) accept(m *message, method *Method, bytes int) *Error {
 	if m.batch && m.bytesLeft < 0 && (method.onlyReads() || bytes > alwaysSentBytes) {
 		return KindResponse.Plain()
 	}
-	return s.countUnsent(m, bytes)
+	return m.keepResult(bytes)
 }
 
-// acceptedResult is an encoded result that has passed Server.accept.
-type acceptedResult []byte
+// acceptedResult is a result that will be sent. One field is set.
+type acceptedResult struct {
+	text   json.RawMessage
+	stream Stream
+}
 
 // Accept accepts a result for sending, or returns the error that the client gets instead. It is for a handler that
 // consumes its result, and may do so only if Accept succeeds. The handler must return what Accept returns.
-func (req *Request) Accept(ctx context.Context, value any) (any, error) {
-	result, err := render(value)
+func (req *Request) Accept(ctx context.Context, value any) (_ any, err error) {
+	var accepted acceptedResult
+	switch stream, isStream := value.(Stream); {
+	case !isStream:
+		accepted.text, err = render(value)
+	case req.message.batch:
+		var text RawResult
+		text, err = req.collect(ctx, stream)
+		accepted.text = json.RawMessage(text)
+	default:
+		accepted.stream = stream
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -146,11 +179,10 @@ func (req *Request) Accept(ctx context.Context, value any) (any, error) {
 	case ctx.Err() != nil || req.call.id == nil: // nobody would receive the result
 		return nil, KindCancelled.Plain()
 	}
-	// A retry cannot have a smaller result, so the result must not count for more than the buffer can ever hold.
-	if e := req.server.accept(req.message, req.method, min(len(result), maxUnsentBytes/2)); e != nil {
+	if e := req.server.accept(req.message, req.method, len(accepted.text)); e != nil {
 		return nil, e
 	}
-	return acceptedResult(result), nil
+	return accepted, nil
 }
 
 // Submitted records that the node has accepted the call's transaction.
@@ -161,6 +193,11 @@ func (req *Request) Submitted(hash crypto.Hash) { req.call.submitted = &hash }
 func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 	if m.batch && s.ended(&m.grant) {
 		return nil, grantEnded()
+	}
+	if c.method.onlyReads() {
+		if err := m.memory.Fit(paramFactor * min(len(c.params), maxParamBytes)); err != nil {
+			return nil, err
+		}
 	}
 	key := m.grant.key
 	req := &Request{server: s, message: m, call: c, method: c.method, caller: key, args: c.args}
@@ -180,95 +217,6 @@ func (s *Server) handle(ctx context.Context, m *message, c *call) (any, error) {
 
 // Began returns the time at which this call started or, in a batch, the time at which the first call started.
 func (req *Request) Began() time.Time { return req.message.began }
-
-// AcquireSearch acquires a heavy-call slot for a call that turns out to be
-// expensive. Call leave when the work is done.
-func (req *Request) AcquireSearch(ctx context.Context) (leave func(), err error) {
-	leave, e := req.server.acquireSearch(ctx, req.caller)
-	if e != nil {
-		return nil, e
-	}
-	return leave, nil
-}
-
-// acquireSearch acquires a heavy-call slot. One WebSocket can carry enough searches to fill the queue, so a key
-// with a connection limit can have only as many running or queued as there are slots.
-func (s *Server) acquireSearch(ctx context.Context, key *apikey.Key) (leave func(), e *Error) {
-	limit := min(key.MaxConnections, cap(s.Searches.slots))
-	return acquireSlot(ctx, s.Searches, s.options.Timeouts.Queue, s.searchQuota, key, limit, "the node is running too many history searches")
-}
-
-// acquire acquires a concurrency slot for a call. Call the returned function when the call is done. History
-// searches have a separate, small pool of slots, because under the ordinary limit they could use all the CPU. A
-// call that holds a transaction admission slot (see Admit) needs no other slot, unless it waits for a receipt.
-// The few admission slots already limit such calls. Requiring an ordinary slot too could deadlock, because all
-// ordinary slots may be held by calls that are waiting for admission slots.
-func (s *Server) acquire(ctx context.Context, m *message, method *Method) (leave func(), e *Error) {
-	switch key := m.grant.key; {
-	case method.Waits:
-		return acquireSlot(ctx, s.WaitingCalls, 0, s.waitingQuota, key, key.MaxWaiting, "the node has too many calls waiting for receipts")
-	case m.admitting:
-		return func() {}, nil
-	case method.Heavy:
-		return s.acquireSearch(ctx, key)
-	default:
-		return s.acquireRunning(ctx, &m.grant)
-	}
-}
-
-// acquireRunning acquires a slot for an ordinary call. A result uses memory before it counts as unsent, and one
-// WebSocket can carry many calls, so the calls of a key with a connection limit first wait for that key's slots.
-func (s *Server) acquireRunning(ctx context.Context, g *grant) (leave func(), e *Error) {
-	own := g.running
-	if own != nil && !own.started.Acquire(ctx) {
-		return nil, KindCancelled.Plain()
-	}
-	release, e := acquireSlot(ctx, s.RunningCalls, s.options.Timeouts.Queue, s.runningQuota, g.key, 0, KindBusy.Meaning)
-	switch {
-	case own == nil:
-		return release, e
-	case e != nil:
-		own.started.Release()
-		return nil, e
-	case !own.active.Acquire(ctx): // last, because Idle reacquires it while holding the other slots
-		release()
-		own.started.Release()
-		return nil, KindCancelled.Plain()
-	}
-	return func() {
-		own.active.Release()
-		release()
-		own.started.Release()
-	}, nil
-}
-
-// Idle runs wait, and lets the key run another call meanwhile. Use it for a wait that needs no processor. The method must
-// be an ordinary read: it must not be heavy, submit transactions or be marked as waiting.
-func (req *Request) Idle(wait func()) {
-	if own := req.message.grant.running; own != nil {
-		own.active.Release()
-		defer own.active.Acquire(context.Background()) // the call must have a slot to release, even if it was cancelled
-	}
-	wait()
-}
-
-// acquireSlot acquires a slot of a pool within the key's quota. `full` is the error message if the pool stays full.
-func acquireSlot(
-	ctx context.Context, pool Semaphore, wait time.Duration, quota *apikey.Quota, key *apikey.Key, limit int, full string,
-) (leave func(), e *Error) {
-	release, err := quota.Acquire(key, limit)
-	if err != nil {
-		return nil, KindBusy.With("%s", err)
-	}
-	if !pool.AcquireWithin(ctx, wait) {
-		release()
-		return nil, KindBusy.With("%s", full)
-	}
-	return func() {
-		pool.Release()
-		release()
-	}, nil
-}
 
 func render(value any) (json.RawMessage, error) {
 	if receipt, ok := value.(*wire.Receipt); ok && receipt != nil {
@@ -292,38 +240,14 @@ func (s *Server) explain(method string, err error) *Error {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
+	if full, ok := errors.AsType[*budget.FullError](err); ok {
+		e := KindBusy.With("%s", full)
+		e.full = full
+		return e
+	}
 	if errors.Is(err, context.Canceled) {
 		return KindCancelled.Plain()
 	}
 	s.options.Logger.Error("rpc method failed", "method", method, "err", err)
 	return KindInternal.Plain()
-}
-
-// Admitting a transaction takes tens of microseconds of CPU, and a client can send any number of
-// transactions. So that it cannot starve consensus, admission has few slots, and regularly yields to other
-// runnable goroutines. A WebSocket is not read while its message waits for an admission slot, so connections
-// take turns, and a client that sends too much experiences backpressure.
-
-// admissionSlots returns half of the processors, but at least two if there are two. Admission is more than half
-// of a busy node's work, so a single slot would leave part of the second processor idle.
-func admissionSlots(processors int) int { return max(processors/2, min(processors, 2)) }
-
-// admissionsPerYield is the number of admissions after which one yields the processor. Goroutines that pass a slot
-// to each other share a time slice, and would otherwise keep the processor for 10 ms. Yielding every time would
-// keep the mempool short under load, and so produce more and smaller blocks.
-const admissionsPerYield = 16
-
-// Admit waits for an admission slot and then runs submit, which passes a
-// transaction to the node.
-func (req *Request) Admit(ctx context.Context, submit func() error) error {
-	places := req.server.Admissions
-	if !req.message.admitting && !places.Acquire(ctx) {
-		return KindCancelled.Plain()
-	}
-	req.message.admitting = false
-	defer places.Release() // even if submit panics
-	if req.server.admitted.Add(1)%admissionsPerYield == 0 {
-		runtime.Gosched()
-	}
-	return submit()
 }

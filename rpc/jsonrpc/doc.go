@@ -14,11 +14,12 @@
 //     invalid call records its error and keeps its position in the batch.
 //  4. The calls of the message run in order, and their responses are written
 //     (call.go). A WebSocket processes many messages concurrently.
-//  5. Each call waits for a concurrency slot. Its handler then parses the parameters
+//  5. Each call waits for a concurrency slot (slots.go). Its handler then parses the parameters
 //     (request.go) and returns a result. Panics are recovered, errors are converted
 //     to Error, and metrics are recorded. On a WebSocket, a handler can instead suspend
 //     its call until the result exists (suspend.go). A result of unlimited size is
-//     encoded while it is sent (stream.go).
+//     encoded while it is sent (stream.go). A read that finds no memory for its work
+//     waits, and then starts again (memory.go).
 //
 // A call may start a subscription (subscription.go), whose notifications follow
 // the call's response on the same WebSocket.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -28,6 +29,8 @@ type Error struct {
 
 	// bare omits the data object; see Method.NoErrorData.
 	bare bool
+	// full is set if the call can be repeated once there is memory for it.
+	full *budget.FullError
 }
 
 func (e *Error) Error() string { return e.Message }

@@ -115,7 +115,7 @@ func (s *Server) servePost(w http.ResponseWriter, r *http.Request, who caller) {
 		return
 	}
 	m := s.parse(body, who, &in.reservation)
-	defer s.release(m)
+	defer m.release()
 	answer := s.answer(r.Context(), m)
 	if m.stream != nil {
 		s.respondWithStream(r.Context(), w, m)

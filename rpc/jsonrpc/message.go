@@ -11,6 +11,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/internal/jsonfile"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
@@ -21,15 +22,15 @@ type message struct {
 	batch       bool
 	rateLimited bool // the whole message is an Ethereum request over the rate or memory limit; the HTTP status is 429
 
-	received reservation // its share of the memory for requests
-	response []byte      // replaces calls if refuseBatch has answered the message
+	received reservation        // its share of the memory for requests
+	memory   budget.Reservation // for its work and its results
+	starved  bool               // one of its calls has waited for memory in vain
+	response []byte             // replaces calls if refuseBatch has answered the message
 
 	grant     grant      // the sender's permissions; unset if every call is refused
 	conn      *webSocket // the connection that it arrived on; nil for HTTP
 	began     time.Time  // when its first call started
 	bytesLeft int64      // remaining bytes for the results of a batch
-	unsent    int64      // bytes of unsent results, as counted in Server.unsent
-	releases  []func()   // return those bytes to Server.unsentQuota
 	admitting bool       // it holds an admission slot
 
 	stream                   Stream         // the response, if the result of the message's only call is a stream

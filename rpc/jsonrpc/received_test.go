@@ -169,12 +169,12 @@ func TestLargeResultIsRejectedAsBusyWhileTheResponseBufferIsFull(t *testing.T) {
 		}
 		return result, err
 	})
-	s.unsent.Store(maxUnsentBytes)
+	full := fillMemory(t, s)
 	for i, want := range []string{`"busy"`, `"result":"x`} {
 		if got := postAs(s, "alice", callOf("call")); !strings.Contains(got, want) || consumed != i {
 			t.Errorf("%d results were consumed for %.200s", consumed, got)
 		}
-		s.unsent.Store(0)
+		full.Release()
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // Options holds the server's limits and dependencies. A zero field selects the
@@ -39,6 +40,9 @@ type Options struct {
 	Access Access
 
 	Timeouts Timeouts
+
+	// Memory bounds the memory of all answers. An explorer in the same process shares it; nil: budget.DefaultBytes.
+	Memory *budget.Budget
 
 	Now     func() time.Time      // the clock for rate limits and the expiry of keys and filters; nil: time.Now
 	Logger  *slog.Logger          // nil: slog.Default
@@ -77,6 +81,9 @@ func (o Options) withDefaults() (Options, error) {
 	o.WaitTimeout, o.ReadTimeout = cmp.Or(o.WaitTimeout, 30*time.Second), cmp.Or(o.ReadTimeout, 30*time.Second)
 	o.Timeouts = o.Timeouts.withDefaults()
 	o.Logger, o.Version = cmp.Or(o.Logger, slog.Default()), cmp.Or(o.Version, "dev")
+	if o.Memory == nil {
+		o.Memory = budget.New(budget.DefaultBytes)
+	}
 	if o.Now == nil {
 		o.Now = time.Now
 	}
@@ -87,6 +94,7 @@ func (o Options) withDefaults() (Options, error) {
 // default, which is given last in its comment.
 type Timeouts struct {
 	Queue   time.Duration // waiting for a concurrency slot; 2 s
+	Memory  time.Duration // waiting for memory; budget.Patience
 	Write   time.Duration // writing one response; 30 s
 	Ping    time.Duration // between two pings of a WebSocket; 30 s
 	Silence time.Duration // how long a peer can be silent before it counts as disconnected; 75 s
@@ -97,7 +105,7 @@ type Timeouts struct {
 
 func (t Timeouts) withDefaults() Timeouts {
 	return Timeouts{
-		Queue: cmp.Or(t.Queue, 2*time.Second), Write: cmp.Or(t.Write, 30*time.Second),
+		Queue: cmp.Or(t.Queue, 2*time.Second), Memory: cmp.Or(t.Memory, budget.Patience), Write: cmp.Or(t.Write, 30*time.Second),
 		Ping: cmp.Or(t.Ping, 30*time.Second), Silence: cmp.Or(t.Silence, 75*time.Second), Goodbye: cmp.Or(t.Goodbye, time.Second),
 		Notice: cmp.Or(t.Notice, 10*time.Second), Rest: cmp.Or(t.Rest, 600*time.Microsecond),
 	}
@@ -120,7 +128,7 @@ type Server struct {
 
 	// The keys' shares of those limits.
 	connectionQuota, requestQuota, waitingQuota, runningQuota, searchQuota, subscriptionQuota *apikey.Quota
-	receivedQuota, unsentQuota                                                                *apikey.Quota
+	receivedQuota                                                                             *apikey.Quota
 
 	options       Options
 	methods       map[string]*Method
@@ -130,7 +138,6 @@ type Server struct {
 	upgrader      websocket.Upgrader
 
 	received atomic.Int64  // bytes of requests in progress, except small ones
-	unsent   atomic.Int64  // bytes of unsent results
 	admitted atomic.Uint64 // counts admissions; see admissionsPerYield
 
 	stopping context.Context // ends when Shutdown begins
@@ -170,7 +177,6 @@ func NewServer(o Options) (*Server, error) {
 	s.searchQuota = apikey.NewQuota("history searches", (1+queueFactor)*cap(s.Searches.slots))
 	s.subscriptionQuota = apikey.NewQuota("subscriptions", o.MaxSubscriptions)
 	s.receivedQuota = apikey.NewQuota("bytes of requests in progress", receivedShares*receivedShare(o))
-	s.unsentQuota = apikey.NewQuota("bytes of unread results", maxUnsentBytes)
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	s.SetAccess(o.Access)
 	s.metrics, err = newMetrics(o.Metrics, s)

@@ -3,6 +3,7 @@ package jsonrpc
 import (
 	"bufio"
 	"context"
+	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -11,10 +12,11 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
-// A result that lists the genesis can be larger than the memory for unsent results, so it is encoded while it is
+// A result that lists the genesis or a large block's logs can take hundreds of megabytes, so it is encoded while it is
 // sent, one piece at a time. Streams queue for a slot before each piece, which limits the processor time that they
 // use together. They hold no slot while they write, so a slow client delays nobody else. Each piece has its own
 // deadline, so a slow client still gets the whole result.
@@ -41,13 +43,13 @@ func (s Stream) Between(before, after []byte) Stream {
 	}
 }
 
-// AcceptStream is like Accept, for a stream that keeps memory which no other reader shares. Those bytes count as an
-// unsent result.
+// AcceptStream returns a stream that keeps memory which no other reader shares. Those bytes stay reserved until it has
+// been sent.
 func (req *Request) AcceptStream(unsharedBytes int, stream Stream) (any, error) {
 	if req.message.batch { // the whole result will be counted
 		return stream, nil
 	}
-	if e := req.server.countUnsent(req.message, unsharedBytes); e != nil {
+	if e := req.message.keepResult(unsharedBytes); e != nil {
 		return nil, e
 	}
 	return stream, nil
@@ -172,9 +174,11 @@ func (req *Request) collect(ctx context.Context, stream Stream) (RawResult, erro
 		defer leave()
 	}
 	m := req.message
-	result := limitedBuffer{limit: m.bytesLeft}
+	result := limitedBuffer{limit: m.bytesLeft, memory: &m.memory}
 	if err := stream(&result); err != nil {
-		m.bytesLeft = -1
+		if _, full := errors.AsType[*budget.FullError](err); !full {
+			m.bytesLeft = -1
+		}
 		return nil, err
 	}
 	return result.bytes, nil
@@ -182,13 +186,18 @@ func (req *Request) collect(ctx context.Context, stream Stream) (RawResult, erro
 
 // limitedBuffer collects up to limit bytes.
 type limitedBuffer struct {
-	bytes []byte
-	limit int64
+	bytes  []byte
+	limit  int64
+	memory *budget.Reservation
 }
 
 func (b *limitedBuffer) Write(p []byte) (int, error) {
 	if int64(len(b.bytes)+len(p)) > b.limit {
 		return 0, KindResponse.Plain()
+	}
+	b.memory.Add(2 * len(p)) // a buffer is copied when it grows
+	if err := b.memory.Fit(0); err != nil {
+		return 0, err
 	}
 	b.bytes = append(b.bytes, p...)
 	return len(p), nil

@@ -106,7 +106,7 @@ var finiteResponse = `{"jsonrpc":"2.0","id":1,"result":` + finiteResult + `}`
 
 func TestClientsThatDoNotReadDoNotBlockOtherStreams(t *testing.T) {
 	onEachTransport(t, time.Hour, func(t *testing.T, s *streamServer, send func(string) func() ([]byte, error)) {
-		s.unsent.Store(maxUnsentBytes)
+		fillMemory(t, s.Server)
 		for range 3 {
 			send(callOf("endless"))
 			<-s.started
@@ -191,7 +191,7 @@ func TestStreamFinishesDuringShutdown(t *testing.T) {
 
 func TestMemoryThatAStreamKeepsCountsAsUnsent(t *testing.T) {
 	s := newStreamServer(t, time.Hour)
-	s.unsent.Store(maxUnsentBytes)
+	fillMemory(t, s.Server)
 	if got, err := transports["HTTP"](t, s.http.URL, callOf("keeping"))(); err != nil || !strings.Contains(string(got), `"busy"`) {
 		t.Errorf("%.100s: %v", got, err)
 	}

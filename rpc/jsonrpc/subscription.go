@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // Subscription describes a stream of notifications to a client; see Request.Subscribe.
@@ -35,7 +37,11 @@ type Subscriber struct {
 	cancel context.CancelFunc
 	begin  chan struct{} // closed when the id has been sent to the peer
 	ended  chan struct{} // closed when nothing more will be sent
+	memory budget.Reservation
 }
+
+// Memory returns the subscription's reservation, which is released when it ends.
+func (s *Subscriber) Memory() *budget.Reservation { return &s.memory }
 
 // NeedWebSocket returns an error if the call arrived over HTTP.
 func (req *Request) NeedWebSocket() error {
@@ -64,6 +70,7 @@ func (req *Request) Subscribe(what Subscription) (id string, err error) {
 		return "", KindSubscriptions.With("%s", e.Message)
 	}
 	sub := &Subscriber{what: what, id: NewID(), conn: conn, begin: make(chan struct{}), ended: make(chan struct{})}
+	sub.memory = s.options.Memory.For(req.caller)
 	conn.subscribersMu.Lock()
 	defer conn.subscribersMu.Unlock()
 	if len(conn.subscribers) >= s.options.MaxConnectionSubscriptions {
@@ -112,6 +119,7 @@ func (s *Subscriber) run(leave func()) {
 	defer s.conn.running.Done()
 	defer close(s.ended)
 	defer leave()
+	defer s.memory.Release()
 	if s.what.Release != nil {
 		defer s.what.Release()
 	}

@@ -141,7 +141,7 @@ func (s *Server) resume(call *suspendedCall) []byte {
 	call.stop()
 	m := call.message
 	c := &m.calls[0]
-	result, e := s.produce(m, c.method, func() (any, error) {
+	result, e := s.produce(m.conn.ctx, m, c.method, func() (any, error) {
 		switch {
 		case s.ended(&m.grant):
 			return nil, grantEnded()
@@ -150,7 +150,8 @@ func (s *Server) resume(call *suspendedCall) []byte {
 		}
 		return call.result, nil
 	})
-	call.result = nil // only the encoded result counts towards the limit on unsent responses
+	call.result = nil // only the encoded result stays reserved
+	m.memory.EndWork()
 	m.leave()
 	s.calls.end()
 	return c.response(result, s.observe(c.method, m.began, e)).encode()

@@ -118,7 +118,7 @@ func (s *suspender) expectNothingHeld(t *testing.T) {
 	t.Helper()
 	until(t, "every slot and watch is released", func() bool {
 		unanswered, _ := s.Backlog()
-		return unanswered == 0 && s.WaitingCalls.InUse() == 0 && s.watching.Load() == 0 && s.unsent.Load() == 0
+		return unanswered == 0 && s.WaitingCalls.InUse() == 0 && s.watching.Load() == 0 && s.options.Memory.Reserved() == 0
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -13,7 +13,17 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
+
+// fillMemory reserves all of a server's memory, as clients do that do not read their responses.
+func fillMemory(t *testing.T, s *Server) *budget.Reservation {
+	r := new(s.options.Memory.For(nil))
+	if err := r.Keep(budget.DefaultBytes); err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
 
 // While clients do not read their responses, the server refuses large results but still serves small ones.
 func TestMemoryForUnsentResponsesIsLimited(t *testing.T) {
@@ -38,18 +48,18 @@ func TestMemoryForUnsentResponsesIsLimited(t *testing.T) {
 		}
 		return strings.Count(w.Body.String(), `"result"`)
 	}
-	s.unsent.Store(maxUnsentBytes)
+	full := fillMemory(t, s)
 	if results(long) != 0 || results(short) != 1 || results("["+long+","+short+"]") != 1 {
 		t.Error("not the short answers alone are made")
 	}
-	s.unsent.Store(0)
+	full.Release()
 	if results("["+long+","+short+"]") != 2 {
 		t.Error("not all is answered")
 	}
-	if held := s.unsent.Load(); held != 0 {
+	if held := s.options.Memory.Reserved(); held != 0 {
 		t.Errorf("%d bytes are held", held)
 	}
-	s.unsent.Store(maxUnsentBytes)
+	fillMemory(t, s)
 	c, _, err := websocket.DefaultDialer.Dial("ws"+strings.TrimPrefix(server.URL, "http"), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -64,8 +74,8 @@ func TestMemoryForUnsentResponsesIsLimited(t *testing.T) {
 	if err := s.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if held := s.unsent.Load(); held != maxUnsentBytes {
-		t.Errorf("%d bytes more are held", held-maxUnsentBytes)
+	if held := s.options.Memory.Reserved(); held != budget.DefaultBytes {
+		t.Errorf("%d bytes more are held", held-budget.DefaultBytes)
 	}
 }
 
@@ -144,7 +154,7 @@ func TestOneCustomerCannotFillTheBufferOfUnreadResults(t *testing.T) {
 		return func(context.Context, *Request) (any, error) { return result, nil }
 	}
 	s.Handle([]*Method{
-		{Name: "huge", Bound: Allow, Handle: answer(keyUnsentBytes)},
+		{Name: "huge", Bound: Allow, Handle: answer(budget.DefaultBytes / 8)},
 		{Name: "long", Bound: Allow, Handle: answer(alwaysSentBytes + 1)},
 		{Name: "short", Bound: Allow, Handle: answer(10)},
 	})
@@ -169,13 +179,13 @@ func TestOneCustomerCannotFillTheBufferOfUnreadResults(t *testing.T) {
 	}
 
 	stall("alice")
-	expect("alice", "long", "bytes of unread results")
+	expect("alice", "long", "this API key has reached its limit of memory")
 	expect("alice", "short", `"result"`)
 	expect("bob", "long", `"result"`)
-	for range maxUnsentBytes/keyUnsentBytes - 1 {
+	for range 5 {
 		stall("bob")
 	}
-	expect("bob", "long", "unread results for customers")
+	expect("bob", "long", "memory for customers")
 	expect("staff", "long", `"result"`)
 	close(resume)
 	clients.Wait()

@@ -141,7 +141,7 @@ func (c *webSocket) take(raw []byte, in *receiver) {
 	m.conn = c
 	if m.submits() {
 		if m.admitting = s.Admissions.Acquire(c.ctx); !m.admitting {
-			s.release(m)
+			m.release()
 			c.unanswered.Release()
 			return
 		}
@@ -187,7 +187,7 @@ func (c *webSocket) respond(m *message, answer []byte, more bool) {
 		close(m.subscribed.begin)
 	}
 	c.outbox.add(-len(answer))
-	c.server.release(m)
+	m.release()
 	c.unanswered.Release()
 	c.running.Done()
 }
