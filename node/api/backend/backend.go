@@ -19,6 +19,7 @@ import (
 	"github.com/tallystick/tallystick/node/peers"
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -49,6 +50,8 @@ type Backend struct {
 	Version     string
 	NodeID      string
 	Validator   []byte // consensus address
+
+	memory *budget.Reservation // of one call or subscription, or nil; see Metered
 }
 
 // Local is a Backend as callers in the node's process see it.
@@ -266,10 +269,7 @@ func (b *Backend) Transaction(hash crypto.Hash) (*native.Transaction, error) {
 		return nil, err
 	}
 	if !committed {
-		if raw, pending := b.App.Pending(hash); pending {
-			return &native.Transaction{Raw: raw}, nil
-		}
-		return nil, nil
+		return b.pendingTransaction(hash)
 	}
 	block, err := b.Index.Block(at.Height)
 	if err != nil {
@@ -286,6 +286,15 @@ func (b *Backend) Transaction(hash crypto.Hash) (*native.Transaction, error) {
 		return nil, err
 	}
 	return &native.Transaction{Raw: raw, Height: at.Height, Index: at.Index, BlockHash: block.Hash}, nil
+}
+
+// pendingTransaction returns nil if the transaction is not in the mempool.
+func (b *Backend) pendingTransaction(hash crypto.Hash) (*native.Transaction, error) {
+	raw, pending := b.App.Pending(hash)
+	if err := b.memory.Fit(transactionFactor * len(raw)); err != nil || !pending {
+		return nil, err
+	}
+	return &native.Transaction{Raw: raw}, nil
 }
 
 const (

@@ -45,7 +45,10 @@ func (b *Backend) Raw(height ledger.Height, n int) ([][]byte, error) {
 
 func (b *Backend) RawAt(at ledger.Place, hash crypto.Hash) ([]byte, error) {
 	raw, err := chaindb.LoadTx(b.Blocks, at, hash)
-	return raw, b.checkRead(at.Height, err)
+	if err := cmp.Or(b.checkRead(at.Height, err), b.memory.Fit(transactionFactor*len(raw))); err != nil {
+		return nil, err
+	}
+	return raw, nil
 }
 
 func (b *Backend) ScanReceipts(height ledger.Height, from, to int, visit func(*wire.Receipt) bool) error {
@@ -71,9 +74,18 @@ func (b *Backend) meta(height ledger.Height) (*cmttypes.BlockMeta, error) {
 	return meta, b.checkRead(height, err)
 }
 
+// fitBlock is like meta, and also reserves the memory for reading the block.
+func (b *Backend) fitBlock(height ledger.Height) (*cmttypes.BlockMeta, error) {
+	meta, err := b.meta(height)
+	if err != nil || meta == nil {
+		return nil, err
+	}
+	return meta, b.memory.Fit(blockFactor * meta.BlockSize)
+}
+
 // transactions is like meta, and also reads the first n transactions.
 func (b *Backend) transactions(height ledger.Height, n int) (*cmttypes.BlockMeta, [][]byte, error) {
-	meta, err := b.meta(height)
+	meta, err := b.fitBlock(height)
 	if err != nil || meta == nil {
 		return nil, nil, err
 	}
@@ -86,6 +98,9 @@ func (b *Backend) transactions(height ledger.Height, n int) (*cmttypes.BlockMeta
 
 // load reads all of an indexed block.
 func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
+	if _, err := b.fitBlock(height); err != nil {
+		return nil, nil, err
+	}
 	meta, block, err := chaindb.LoadBlock(b.Blocks, height)
 	return meta, block, b.checkRead(height, err)
 }

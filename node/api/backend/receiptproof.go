@@ -2,8 +2,10 @@ package backend
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/crypto/merkle"
@@ -14,6 +16,8 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/storage/chainproof"
+	"github.com/tallystick/tallystick/node/storage/index"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -35,10 +39,10 @@ func (b *Backend) ReceiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
 	if err != nil && b.Pruned(at.Height) { // pruned while it was being read
 		return nil, native.ErrBlockPruned
 	}
-	if err != nil {
+	if _, full := errors.AsType[*budget.FullError](err); err != nil && !full {
 		return nil, b.fail(fmt.Errorf("prove receipt %s: %w", hash, err))
 	}
-	return proof, nil
+	return proof, err
 }
 
 // Pruned reports whether the block at height or its receipts are no longer retained.
@@ -47,6 +51,13 @@ func (b *Backend) Pruned(height ledger.Height) bool {
 }
 
 func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof, error) {
+	meta, err := chaindb.LoadMeta(b.Blocks, height)
+	if err != nil {
+		return nil, err
+	}
+	if err := b.memory.Fit(blockFactor * meta.BlockSize); err != nil {
+		return nil, err
+	}
 	_, block, err := chaindb.LoadBlock(b.Blocks, height)
 	if err != nil {
 		return nil, err
@@ -55,9 +66,12 @@ func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof
 	if next == nil {
 		return nil, fmt.Errorf("block %d is not in the block store", height+1)
 	}
-	all, err := b.Index.Results(height, len(block.Txs))
+	proved, result, err := b.provedResults(height, at)
 	if err != nil {
 		return nil, err
+	}
+	if len(proved) != len(block.Txs) {
+		return nil, fmt.Errorf("block %d has %d transactions, but the receipt index has %d", height, len(block.Txs), len(proved))
 	}
 	if at >= len(block.Txs) {
 		return nil, fmt.Errorf("block %d has %d transactions, so index %d is out of range", height, len(block.Txs), at)
@@ -66,12 +80,30 @@ func (b *Backend) proveReceipt(height ledger.Height, at int) (*wire.ReceiptProof
 	if err != nil {
 		return nil, err
 	}
-	return ProveExecuted(b.Net, block, all, at, signed)
+	return prove(b.Net, block, proved, &result, at, signed)
+}
+
+// provedResults returns the digests of a block's results, and the whole result at one index. It decodes one at a time.
+func (b *Backend) provedResults(height ledger.Height, at int) (proved types.ABCIResults, result ledger.TxResult, err error) {
+	err = b.Index.ScanReceipts(height, 0, native.WholeBlock, func(r *index.Receipt) bool {
+		if len(proved) == at {
+			result = r.TxResult
+			result.Events = slices.Clone(r.Events)
+		}
+		proved = append(proved, app.ProvedResults([]ledger.TxResult{r.TxResult})...)
+		return true
+	})
+	return proved, result, err
 }
 
 // ProveExecuted proves the receipt of the transaction at an index in block, without a node's stores. `all`
 // holds the block's results, and `next` is the following block, whose header commits to those results.
 func ProveExecuted(net *ledger.Network, block *types.Block, all []ledger.TxResult, at int, next *types.LightBlock) (*wire.ReceiptProof, error) {
+	return prove(net, block, app.ProvedResults(all), &all[at], at, next)
+}
+
+func prove(net *ledger.Network, block *types.Block, proved types.ABCIResults, result *ledger.TxResult, at int,
+	next *types.LightBlock) (*wire.ReceiptProof, error) {
 	raw := block.Txs[at]
 	proof := &wire.ReceiptProof{
 		Format: wire.ReceiptProofFormat, Hash: crypto.Keccak256(raw), Raw: wire.Bytes(raw),
@@ -81,7 +113,6 @@ func ProveExecuted(net *ledger.Network, block *types.Block, all []ledger.TxResul
 	if proof.TransactionPath, err = pathTo(block.DataHash, raw.Hash(), block.Txs.Proof(at).Proof); err != nil {
 		return nil, fmt.Errorf("the transactions of block %d: %w", block.Height, err)
 	}
-	proved := app.ProvedResults(all)
 	leaf, err := proved[at].Marshal()
 	if err != nil {
 		return nil, fmt.Errorf("encode result %d of block %d: %w", at, block.Height, err)
@@ -89,7 +120,7 @@ func ProveExecuted(net *ledger.Network, block *types.Block, all []ledger.TxResul
 	if proof.ResultPath, err = pathTo(next.LastResultsHash, leaf, proved.ProveResult(at)); err != nil {
 		return nil, fmt.Errorf("the results of block %d: %w", block.Height, err)
 	}
-	addOutcome(net, proof, &all[at])
+	addOutcome(net, proof, result)
 	proof.Commit, proof.Validators = proofVotes(next.Commit, next.ValidatorSet)
 	return proof, nil
 }

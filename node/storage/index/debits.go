@@ -82,6 +82,9 @@ func (x *Index) decodeDebit(r *Receipt, account crypto.Address, at ledger.Place,
 			return err
 		}
 	}
+	if err := x.mayDecode(len(raw)); err != nil {
+		return err
+	}
 	return r.decode(raw)
 }
 

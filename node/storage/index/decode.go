@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/rlp"
 
@@ -12,6 +13,9 @@ import (
 )
 
 // Receipts are decoded without reflection, because one call can scan thousands of them.
+
+// minEventBytes is less than the size of any stored event, each of which has an address.
+const minEventBytes = 20
 
 var errRecord = errors.New("the record is damaged")
 
@@ -83,7 +87,8 @@ func (r *Receipt) decodeHead(raw []byte) (events items) {
 // decode decodes a receiptRecord, and reuses the memory of r.Events.
 func (r *Receipt) decode(raw []byte) error {
 	events := r.decodeHead(raw)
-	for r.Events = r.Events[:0]; events.more(); {
+	count, _ := rlp.CountValues(events.rest) // the loop reports a damaged list
+	for r.Events = slices.Grow(r.Events[:0], min(count, len(raw)/minEventBytes)); events.more(); {
 		e, err := decodeEvent(events.list())
 		if err != nil {
 			return err

@@ -92,7 +92,7 @@ func TestInPlaceIndexMigrationSurvivesACrash(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		x := &Index{db: &mortal{DB: db, writes: batches}, dir: dir, net: o.Network, log: slog.New(slog.DiscardHandler)}
+		x := &Index{shared: &shared{db: &mortal{DB: db, writes: batches}, dir: dir, net: o.Network, log: slog.New(slog.DiscardHandler)}}
 		raw, err := db.Get(keyMeta)
 		m, bad := decodeMeta(raw)
 		if err != nil || bad != nil || m.Format != 2 {

@@ -67,6 +67,12 @@ type Options struct {
 // Index is the receipt index. Only one goroutine may call Run; the other methods are safe for
 // concurrent use.
 type Index struct {
+	*shared
+	fit func(storedBytes int) error // or nil; see Metered
+}
+
+// shared is what an Index has in common with its metered views.
+type shared struct {
 	db  dbm.DB
 	dir string
 	net *ledger.Network
@@ -103,12 +109,12 @@ type Index struct {
 // migrates format 2 (see rekey). If the index is damaged or in format 1, Open empties it so that Run rebuilds
 // it. Open may read the whole index.
 func Open(dir string, o Options) (*Index, error) {
-	x := &Index{
+	x := &Index{shared: &shared{
 		dir: dir, net: o.Network, log: o.Logger, failed: o.Failed, stateAt: o.StateAt, genesis: o.Genesis,
 		nudge:    make(chan struct{}, 1),
 		waiting:  map[crypto.Hash][]*watcher{},
 		advanced: make(chan struct{}),
-	}
+	}}
 	x.log = cmp.Or(x.log, slog.New(slog.DiscardHandler))
 	err := x.open(dir, o)
 	if err != nil {

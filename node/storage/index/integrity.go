@@ -51,7 +51,7 @@ func CheckCompatible(dir string, network *ledger.Network) error {
 		if err != nil {
 			return err
 		}
-		if _, err := (&Index{net: network}).cursor(raw); errors.Is(err, errNewer) || errors.Is(err, errOtherNetwork) {
+		if _, err := (&Index{shared: &shared{net: network}}).cursor(raw); errors.Is(err, errNewer) || errors.Is(err, errOtherNetwork) {
 			return err
 		}
 		return nil
@@ -65,7 +65,7 @@ func LastBlock(dir string, network *ledger.Network) (last *BlockInfo) {
 		if err != nil {
 			return err
 		}
-		x := &Index{net: network, db: db}
+		x := &Index{shared: &shared{net: network, db: db}}
 		m, err := x.cursor(raw)
 		if err == nil {
 			last, err = x.block(ledger.Height(m.Height))

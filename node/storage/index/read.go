@@ -72,6 +72,9 @@ func (x *Index) BlockEvents(height ledger.Height) (events []ledger.Event, err er
 	if err != nil || raw == nil {
 		return nil, err
 	}
+	if err := x.mayDecode(len(raw)); err != nil {
+		return nil, err
+	}
 	var records []eventRecord
 	if err := rlp.DecodeBytes(raw, &records); err != nil {
 		return nil, fmt.Errorf("events of block %d: %w", height, err)
@@ -147,6 +150,9 @@ func (x *Index) receiptAt(p ledger.Place) (*Receipt, error) {
 
 func (x *Index) readReceipt(p ledger.Place) (*Receipt, error) {
 	raw, err := x.db.Get(key(spaceReceipt, placeBytes(p)))
+	if err == nil {
+		err = x.mayDecode(len(raw))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("receipt %d/%d: %w", p.Height, p.Index, err)
 	}
@@ -167,13 +173,18 @@ func (x *Index) Receipts(height ledger.Height) (out []*Receipt, err error) {
 	if err != nil || block == nil {
 		return nil, err
 	}
-	prefix := key(spaceReceipt, height8(height))
+	prefix, stored := key(spaceReceipt, height8(height)), 0
 	for it := range scan(x.db.Iterator, prefix, nextPrefix(prefix), &err) {
 		at, err := decodePlace(it.Key()[1:])
 		if err != nil {
 			return nil, err
 		}
-		r, err := decodeReceipt(it.Value(), at, block)
+		raw := it.Value()
+		stored += len(raw)
+		if err := x.mayDecode(stored); err != nil {
+			return nil, err
+		}
+		r, err := decodeReceipt(raw, at, block)
 		if err != nil {
 			return nil, err
 		}
@@ -184,7 +195,7 @@ func (x *Index) Receipts(height ledger.Height) (out []*Receipt, err error) {
 
 // watch reports a failed read to Options.Failed.
 func (x *Index) watch(err *error) {
-	if *err != nil && x.failed != nil {
+	if _, refused := errors.AsType[refusal](*err); *err != nil && !refused && x.failed != nil {
 		x.failed(fmt.Errorf("receipt index in %s: %w: delete that directory and restart the node to rebuild the index from the blocks", x.dir, *err))
 	}
 }

@@ -23,6 +23,9 @@ func (x *Index) ScanReceipts(height ledger.Height, from, to int, visit func(*Rec
 	}
 	r := &Receipt{BlockHash: block.Hash, BlockTime: block.Time}
 	return x.eachRecord(height, from, to, func(index int, raw []byte) (bool, error) {
+		if err := x.mayDecode(len(raw)); err != nil {
+			return false, err
+		}
 		r.Place = ledger.Place{Height: height, Index: uint32(index)}
 		err := r.decode(raw)
 		return err == nil && visit(r), err
