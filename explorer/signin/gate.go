@@ -9,6 +9,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/respond"
 	"github.com/tallystick/tallystick/explorer/web"
 	"github.com/tallystick/tallystick/internal/awake"
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -23,29 +25,30 @@ import (
 // denial is the answer to a request without a usable key.
 type denial struct {
 	status int
+	name   string // for the access log
 	reason string // a sentence for the user
 }
 
 var (
-	deniedNoKey = &denial{http.StatusUnauthorized,
+	deniedNoKey = &denial{http.StatusUnauthorized, "keyMissing",
 		"This server requires an API key. Send it as a bearer token in the Authorization header, or sign in with a browser."}
-	deniedUnknown = &denial{http.StatusUnauthorized,
+	deniedUnknown = &denial{http.StatusUnauthorized, "keyUnknown",
 		"This key is not valid. It may be incomplete or revoked. Check it, or ask its issuer for a new one."}
-	deniedExpired = &denial{http.StatusUnauthorized, "This key has expired. Ask its issuer for a new one."}
-	deniedScope   = &denial{http.StatusForbidden, "This key cannot read the ledger. Ask its issuer for a key with the read scope."}
-	deniedKeyFile = &denial{http.StatusServiceUnavailable,
+	deniedExpired = &denial{http.StatusUnauthorized, "keyUnknown", "This key has expired. Ask its issuer for a new one."}
+	deniedScope   = &denial{http.StatusForbidden, "scopeMissing", "This key cannot read the ledger. Ask its issuer for a key with the read scope."}
+	deniedKeyFile = &denial{http.StatusServiceUnavailable, "keyFileInvalid",
 		"The server cannot check keys at the moment, and has logged the cause. Try again later."}
 )
 
-// caller is an authenticated client.
+// caller is a client. If it is denied, only its grant can be set.
 type caller struct {
-	grant *grant
+	grant *grant          // nil if the key is missing or unknown
 	valid context.Context // ends when the grant or the session ends
 }
 
 // Options configure a Gate.
 type Options struct {
-	Site      string // starts each log message
+	Site      string // starts each log message, and names the server in the access log
 	NetworkID string // shown on the sign-in page
 	BasePath  string // the path under which a proxy publishes the site; requests arrive without it
 	// KeysFile is the path of the API key file. While the path is empty, or the file is missing or invalid, the gate
@@ -54,6 +57,13 @@ type Options struct {
 	// AddressLimit returns the rate limit of a request's address. If it is nil, only keys' own rates apply.
 	AddressLimit func(*http.Request) ratelimit.Choice
 	Log          *slog.Logger
+
+	// AccessLog records every request, except those for static files. It is optional.
+	AccessLog *accesslog.Log
+	// Routes has the site's patterns, which the access log records instead of paths. Its handlers are not used.
+	Routes *http.ServeMux
+	// TrustedProxies returns the networks whose X-Forwarded-For header names the client. It is optional.
+	TrustedProxies func() []netip.Prefix
 }
 
 // Gate puts a site behind API keys. It is safe for concurrent use.
@@ -62,6 +72,7 @@ type Gate struct {
 	sessions     *sessions
 	pages        *web.SignIn
 	addressLimit func(*http.Request) ratelimit.Choice
+	recorder     recorder
 }
 
 // New loads the key file. Call Watch to follow its changes.
@@ -69,7 +80,8 @@ func New(o Options) *Gate {
 	keys := &keyFile{site: o.Site, path: o.KeysFile, watcher: apikey.NewWatcher(o.KeysFile), log: o.Log}
 	keys.reload()
 	open := &sessions{keys: keys, path: o.BasePath, byID: map[apikey.Hash]*session{}, byKey: map[*grant][]*session{}}
-	return &Gate{keys, open, web.NewSignIn(open, o.BasePath, o.NetworkID), o.AddressLimit}
+	o.AccessLog.Start(o.Site)
+	return &Gate{keys, open, web.NewSignIn(open, o.BasePath, o.NetworkID), o.AddressLimit, recorder{o.AccessLog, o.Site, o.Routes, o.TrustedProxies}}
 }
 
 // Watch follows the key file until ctx ends. Only one goroutine may call it.
@@ -85,6 +97,9 @@ func (g *Gate) Watch(ctx context.Context) {
 func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, serve func(http.ResponseWriter, *http.Request, *apikey.Key)) {
 	w = protect(w, r)
 	who, denied := g.authenticate(r)
+	r, line := g.recorder.begin(r)
+	line.identify(who.grant, denied)
+	defer g.recorder.end(w, line) // also if a handler aborts its response with a panic
 	public := web.IsPublic(r.URL.Path)
 	var limit ratelimit.Choice
 	if g.addressLimit != nil {
@@ -101,7 +116,11 @@ func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, se
 		defer cancel()
 		r = r.WithContext(ctx)
 	}
-	switch exposed := web.ContainsKey(r.URL.RequestURI()); { // handlers would repeat the key in pages and logs
+	exposed := web.ContainsKey(r.URL.RequestURI()) // handlers would repeat the key in pages and logs
+	if exposed {
+		line.Result = "keyInURL"
+	}
+	switch {
 	case exposed && isAPI:
 		api.Problem(w, http.StatusBadRequest, "the URL contains an API key; send keys only in the Authorization header")
 	case exposed:
@@ -109,6 +128,7 @@ func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, se
 	case public:
 		respond.Buffered(w, r, g.pages)
 	case denied != nil:
+		line.Result = denied.name
 		g.deny(w, r, isAPI, denied)
 	default:
 		serve(w, r, &who.grant.key)
@@ -120,7 +140,7 @@ func (g *Gate) authenticate(r *http.Request) (caller, *denial) {
 	if secret := bearerOf(r); secret != "" {
 		found, denied := g.keys.find(secret)
 		if denied != nil {
-			return caller{}, denied
+			return caller{grant: found}, denied
 		}
 		return caller{found, found.valid}, nil
 	}
@@ -131,7 +151,7 @@ func (g *Gate) authenticate(r *http.Request) (caller, *denial) {
 	case current == nil:
 		return caller{}, deniedNoKey
 	case current.grant.key.Expired(time.Now()):
-		return caller{}, deniedExpired
+		return caller{grant: current.grant}, deniedExpired
 	}
 	if !isBackground(r.URL.Path) {
 		current.idle.Reset(sessionIdle)

@@ -41,7 +41,7 @@ type keyFile struct {
 	current atomic.Pointer[grants] // nil while the file is missing or invalid
 }
 
-// find returns the grant for a secret.
+// find returns the grant for a secret. It also returns the grant of a known key that it denies, for the access log.
 //
 // The lookup is not constant-time, but its timing depends only on the secret's hash.
 func (f *keyFile) find(secret string) (*grant, *denial) {
@@ -54,9 +54,9 @@ func (f *keyFile) find(secret string) (*grant, *denial) {
 	case g == nil:
 		return nil, deniedUnknown
 	case g.key.Expired(time.Now()):
-		return nil, deniedExpired
+		return g, deniedExpired
 	case !g.key.Scopes.Has(apikey.Read):
-		return nil, deniedScope
+		return g, deniedScope
 	}
 	return g, nil
 }

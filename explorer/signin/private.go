@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 )
@@ -25,12 +26,14 @@ func protect(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 // privateWriter overwrites Cache-Control just before the headers are sent, and closes the connection after a 401.
 type privateWriter struct {
 	http.ResponseWriter
+	status int // for the access log; 0 if the handler has set none
 }
 
 // forbidCaching has no effect once the headers are sent.
 func (w *privateWriter) forbidCaching() { w.Header().Set("Cache-Control", "private, no-store") }
 
 func (w *privateWriter) WriteHeader(status int) {
+	w.status = cmp.Or(w.status, status)
 	if status == http.StatusUnauthorized {
 		w.Header().Set("Connection", "close")
 	}

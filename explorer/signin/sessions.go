@@ -48,7 +48,10 @@ type sessions struct {
 // Open implements web.Sessions. The ID is always new, so nobody can choose it for the user in advance.
 func (s *sessions) Open(w http.ResponseWriter, r *http.Request, secret string) (status int, reason string) {
 	g, denied := s.keys.find(secret)
+	line := lineOf(r.Context())
+	line.identify(g, denied)
 	if denied != nil {
+		line.Result = denied.name
 		return denied.status, denied.reason
 	}
 	if previous := s.of(r); previous != nil {

@@ -33,6 +33,8 @@ func taking[T any](absent T, parse func(raw []byte) (T, error)) func(*jsonrpc.Re
 		v, err := parse(raw)
 		if err != nil {
 			req.Fail("%v", err)
+		} else {
+			noteParameter(req, v)
 		}
 		return v
 	}

@@ -88,6 +88,9 @@ func (s *Server) SetAccess(a Access) {
 			after.addresses = before.addresses
 		}
 	}
+	if a.KeysRequired && (before == nil || before.keys == nil) {
+		s.options.AccessLog.Start(serverName)
+	}
 	s.access.Store(after)
 	for _, c := range s.connections() {
 		c.review()
@@ -126,7 +129,8 @@ func renewLimiter(old *rate.Limiter, perSecond, burst int) *rate.Limiter {
 type sender struct {
 	hash    apikey.Hash // hash of the API key; zero if none
 	given   bool        // the request has a key
-	address netip.Addr  // address for rate limiting; zero if unknown
+	client  netip.Addr  // the client's full address; zero if unknown
+	address netip.Addr  // the part of it that counts for rate limiting
 	origin  string      // origin of the web page; empty if none
 }
 
@@ -142,7 +146,8 @@ type caller struct {
 var noKey = &apikey.Key{Scopes: apikey.All}
 
 func (a *access) identify(r *http.Request) sender {
-	id := sender{address: ratelimit.AddressOf(r, a.proxies), origin: r.Header.Get("Origin")}
+	client := ratelimit.FullAddressOf(r, a.proxies)
+	id := sender{client: client, address: ratelimit.GroupOf(client), origin: r.Header.Get("Origin")}
 	if secret := secretOf(r); secret != "" {
 		id.hash, id.given = apikey.HashOf(secret), true
 	}

@@ -20,6 +20,7 @@ import (
 func (s *Server) answer(ctx context.Context, m *message) []byte {
 	m.began, m.bytesLeft, m.memory = time.Now(), MaxBatchResponse, s.options.Memory.For(m.grant.key)
 	if len(m.calls) == 0 {
+		s.logCall(m, new(call), m.began, m.refused)
 		return m.response
 	}
 	if !m.batch {
@@ -53,14 +54,15 @@ func (s *Server) answer(ctx context.Context, m *message) []byte {
 func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage, *Error) {
 	if c.refused != nil {
 		s.metrics.observe("invalid", 0, c.refused)
+		s.logCall(m, c, time.Now(), c.refused)
 		return nil, c.refused
 	}
 	started := time.Now()
 	if m.bytesLeft < 0 && c.method.onlyReads() { // the result would be discarded
-		return nil, s.observe(c.method, started, KindResponse.Plain())
+		return nil, s.observe(m, c, started, KindResponse.Plain())
 	}
 	if !s.calls.begin() {
-		return nil, s.observe(c.method, started, KindShuttingDown.Plain())
+		return nil, s.observe(m, c, started, KindShuttingDown.Plain())
 	}
 	var result json.RawMessage
 	var e *Error
@@ -75,7 +77,7 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage
 	}
 	m.memory.EndWork()
 	s.calls.end()
-	return result, s.observe(c.method, started, e)
+	return result, s.observe(m, c, started, e)
 }
 
 // attempt runs a call's handler in a concurrency slot. A suspended call keeps the slot.
@@ -93,13 +95,14 @@ func (s *Server) attempt(ctx context.Context, m *message, c *call) (json.RawMess
 	return result, e
 }
 
-// observe records a finished call in the metrics, and returns its error in the method's format.
-func (s *Server) observe(method *Method, started time.Time, e *Error) *Error {
+// observe records a finished call in the metrics and the access log, and returns its error in the method's format.
+func (s *Server) observe(m *message, c *call, started time.Time, e *Error) *Error {
+	s.logCall(m, c, started, e)
 	if e != nil {
 		own := *e // copy, because the backend shares error values between calls
-		own.bare, e = method.NoErrorData, &own
+		own.bare, e = c.method.NoErrorData, &own
 	}
-	s.metrics.observe(method.Name, time.Since(started), e)
+	s.metrics.observe(c.method.Name, time.Since(started), e)
 	return e
 }
 

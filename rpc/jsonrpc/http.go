@@ -177,7 +177,9 @@ func (s *Server) readBody(w http.ResponseWriter, r *http.Request, in *receiver) 
 }
 
 func (s *Server) refuseHTTP(w http.ResponseWriter, r *http.Request, status int, problem *Error) {
-	s.respond(w, status, s.answer(r.Context(), refusal(problem)))
+	m, access := refusal(problem), s.access.Load()
+	m.trail = access.trailOf(access.identify(r))
+	s.respond(w, status, s.answer(r.Context(), m))
 }
 
 func (s *Server) respond(w http.ResponseWriter, status int, body []byte) {

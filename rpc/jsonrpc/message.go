@@ -26,6 +26,8 @@ type message struct {
 	memory   budget.Reservation // for its work and its results
 	starved  bool               // one of its calls has waited for memory in vain
 	response []byte             // replaces calls if refuseBatch has answered the message
+	refused  *Error             // the error in that response
+	trail    trail              // for the access log
 
 	grant     grant      // the sender's permissions; unset if every call is refused
 	conn      *webSocket // the connection that it arrived on; nil for HTTP
@@ -61,7 +63,7 @@ func (s *Server) parse(raw []byte, who caller, r *reservation) (m *message) {
 	} else {
 		m = s.parseText(raw, who, r)
 	}
-	m.received = *r
+	m.received, m.trail = *r, who.trail()
 	return m
 }
 

@@ -85,7 +85,7 @@ func (s *Server) refuseBatch(raw []byte, e *Error) *message {
 	withoutData := *e
 	withoutData.bare = true
 	full, bare := e.json(), withoutData.json()
-	return &message{batch: true, response: joinResponses(func(yield func(response) bool) {
+	return &message{batch: true, refused: e, response: joinResponses(func(yield func(response) bool) {
 		for element := range jsonfile.Elements(raw) {
 			c := call{id: null}
 			if element[0] == '{' {

@@ -122,7 +122,9 @@ func (req *Request) AddressOf(s string) crypto.Address {
 	a, err := pasted.Address(s)
 	if err != nil {
 		req.Fail("is not an address: %v", err)
+		return a
 	}
+	req.About(a)
 	return a
 }
 
@@ -140,7 +142,9 @@ func (req *Request) HashOf(s string) crypto.Hash {
 	h, err := pasted.Hash(s)
 	if err != nil {
 		req.Fail("is not a hash: %v", err)
+		return h
 	}
+	req.AboutHash(h)
 	return h
 }
 

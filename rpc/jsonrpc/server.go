@@ -17,6 +17,7 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/budget"
 )
@@ -38,6 +39,8 @@ type Options struct {
 
 	// Access holds the initial access rules; SetAccess replaces them.
 	Access Access
+	// AccessLog records the calls while keys are required. It is optional.
+	AccessLog *accesslog.Log
 
 	Timeouts Timeouts
 

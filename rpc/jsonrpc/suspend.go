@@ -154,5 +154,5 @@ func (s *Server) resume(call *suspendedCall) []byte {
 	m.memory.EndWork()
 	m.leave()
 	s.calls.end()
-	return c.response(result, s.observe(c.method, m.began, e)).encode()
+	return c.response(result, s.observe(m, c, m.began, e)).encode()
 }

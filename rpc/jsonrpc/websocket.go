@@ -133,8 +133,10 @@ func (c *webSocket) take(raw []byte, in *receiver) {
 	case problem != nil:
 		in.release()
 		m = refusal(problem)
+		m.trail = s.access.Load().trailOf(c.grant.peer)
 	case in.tooLarge():
 		m = who.refuse(KindTooLarge.With("the message exceeds this node's limit of %d bytes", s.options.MaxBodyBytes))
+		m.trail = who.trail()
 	default:
 		m = s.parse(raw, who, &in.reservation)
 	}

@@ -18,6 +18,7 @@ func takeAllowanceID(req *jsonrpc.Request) (id ledger.AllowanceID) {
 	if req.Object(req.Take(), &id) && !id.Valid() {
 		req.Fail("does not identify an allowance")
 	}
+	req.About(id.Owner, id.Spender, id.Asset)
 	return id
 }
 
@@ -34,6 +35,7 @@ func takeAllowanceFilter(req *jsonrpc.Request) (f wire.AllowanceFilter) {
 	if req.Object(req.Take(), &f) && f.Owner == nil && f.Spender == nil {
 		req.Fail("has neither an owner nor a spender")
 	}
+	req.AboutOptional(f.Owner, f.Spender)
 	return f
 }
 

@@ -115,5 +115,6 @@ func takeStateKey(req *jsonrpc.Request) []byte {
 	if req.Err == nil && (len(raw) == 0 || len(raw) > maxStateKey) {
 		req.Fail("has %d bytes: it must have 1 to %d", len(raw), maxStateKey)
 	}
+	noteStateKey(req, raw)
 	return raw
 }

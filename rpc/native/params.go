@@ -148,6 +148,7 @@ func (a *API) takeBody(req *jsonrpc.Request) (b ledger.Body) {
 	if shortened, ok := takeShortened(req, &b); ok && shortened {
 		a.requireInvalid(req, &b)
 	}
+	noteBody(req, &b)
 	return b
 }
 

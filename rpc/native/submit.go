@@ -109,6 +109,8 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 		tx, code := ledger.Decode(a.node.Network(), raw) // only once: an overlong list takes many times its size
 		valid := code == ledger.Applied                  // otherwise it is rejected regardless of the key and the state
 		if valid {
+			req.Offered(tx.Hash)
+			defer noteBody(req, &tx.Body) // admission recovers the sender of an Ethereum envelope
 			if err := a.checkRestrictions(req, tx); err != nil {
 				return err
 			}

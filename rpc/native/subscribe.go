@@ -105,6 +105,7 @@ func takeSubscribeOptions(req *jsonrpc.Request, kind string) (filter feed.Filter
 	if !req.Object(req.Take(), &given) {
 		return filter, nil
 	}
+	req.AboutOptional(given.Account, given.Member, given.Asset)
 	filter = feed.Filter{Account: given.Account, Asset: given.Asset, Member: given.Member, Reference: given.Reference}
 	if kind == FollowBlocks && filter != (feed.Filter{}) {
 		req.Fail("has filters, which newBlocks does not support")

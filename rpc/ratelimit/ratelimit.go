@@ -81,12 +81,17 @@ func TakeAll(limit *rate.Limiter, calls int, now time.Time) time.Duration {
 	return 0
 }
 
-// AddressOf returns the address against which a request is rate limited. For a
+// AddressOf returns the address against which a request is rate limited.
+func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
+	return GroupOf(FullAddressOf(r, proxies))
+}
+
+// FullAddressOf returns the address of a request's client, or zero if it is unknown. For a
 // request from a trusted proxy, it is the last address in X-Forwarded-For that
 // is not a trusted proxy: each proxy appends its caller's address, and the
 // client controls everything before that. If the header has no usable address,
 // the request counts against the proxy.
-func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
+func FullAddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
 		return netip.Addr{} // all unidentifiable clients share one limit
@@ -95,7 +100,7 @@ func AddressOf(r *http.Request, proxies []netip.Prefix) netip.Addr {
 	if trusted(address, proxies) {
 		address = forwarded(r.Header.Values("X-Forwarded-For"), address, proxies)
 	}
-	return clientOf(address)
+	return address
 }
 
 // PeerOf returns the address that a connection counts against, and whether its
@@ -106,7 +111,7 @@ func PeerOf(c net.Conn, proxies []netip.Prefix) (address netip.Addr, isProxy boo
 		return netip.Addr{}, false // all unidentifiable clients share one limit
 	}
 	address = plain(peer.Addr())
-	return clientOf(address), trusted(address, proxies)
+	return GroupOf(address), trusted(address, proxies)
 }
 
 // The `forwarded` function walks X-Forwarded-For backwards to the first untrusted address.
@@ -139,8 +144,8 @@ func parseHop(text string) (netip.Addr, bool) {
 // The `plain` function returns the canonical form of an address.
 func plain(a netip.Addr) netip.Addr { return a.Unmap().WithZone("") }
 
-// clientOf reduces an address to the part that identifies a client.
-func clientOf(a netip.Addr) netip.Addr {
+// GroupOf reduces an address to the part that identifies a client.
+func GroupOf(a netip.Addr) netip.Addr {
 	if !a.Is6() {
 		return a
 	}

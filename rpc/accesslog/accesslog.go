@@ -1,0 +1,136 @@
+// Package accesslog records which API key made which call, as one line of JSON for each call. JSON-RPC, the explorer and
+// the approvals service share it.
+//
+// A call never waits for the disk. It adds its line to a buffer, which one goroutine writes a few times a second, and
+// never syncs. If the buffer is full or a write fails, the lines are dropped and counted, and the next write reports
+// them in a "gap" line. Limits on customers and on unauthenticated callers keep them from rotating the history away.
+//
+// No field of a Call takes text from a request, so that the log cannot contain a secret, a memo or an amount.
+package accesslog
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+)
+
+// linesPerSecond limits the lines of each bound key, and those of all unauthenticated callers together.
+const linesPerSecond = 10
+
+// Options configure a Log.
+type Options struct {
+	Stream io.Writer // receives the lines
+	// Problems receives the causes of dropped lines. It is optional.
+	Problems *slog.Logger
+}
+
+// Log is an access log, and a prometheus.Collector of its metrics. It is safe for concurrent use. A nil Log records nothing.
+type Log struct {
+	*writer
+	lines slog.Handler // writes to the buffer
+	start func()       // starts the writer, which a server without keys never needs
+
+	mu      sync.Mutex     // guards the fields below
+	second  time.Time      // when the current period of the limits began
+	counts  map[string]int // the limited calls of that period, by key; "" for unauthenticated callers
+	omitted map[string]gap // the calls over the limits that no line has reported yet, likewise
+}
+
+// New returns a log without touching the disk. The caller must call Close.
+func New(o Options) *Log {
+	l := &Log{writer: newWriter(o.Stream, problemsOf(o)), counts: map[string]int{}, omitted: map[string]gap{}}
+	l.lines = slog.NewJSONHandler(&l.buffer, nil)
+	l.start = sync.OnceFunc(func() { go l.run(l.reportOmitted) })
+	return l
+}
+
+func problemsOf(o Options) *slog.Logger { return cmp.Or(o.Problems, slog.New(slog.DiscardHandler)) }
+
+// Start records that a server has begun to require keys. An unwritable directory therefore shows before the first call.
+func (l *Log) Start(server string) {
+	if l != nil {
+		l.start()
+		emit(l.lines, time.Now(), "start", slog.String("server", server))
+	}
+}
+
+// Record adds the line of a call that has just ended, unless its caller has exceeded the limit.
+func (l *Log) Record(c *Call) {
+	if l == nil {
+		return
+	}
+	l.start()
+	now := time.Now()
+	if group, limited := c.limit(); limited && !l.admit(group, now) {
+		return
+	}
+	var space [maxAttributes]slog.Attr
+	emit(l.lines, c.Began, "call", c.appendAttributes(space[:0], now)...)
+}
+
+// admit counts a call against its group's limit, and reports whether it gets a line.
+func (l *Log) admit(group string, now time.Time) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if now.Sub(l.second) >= time.Second {
+		l.second = now
+		clear(l.counts)
+	}
+	if l.counts[group] < linesPerSecond {
+		l.counts[group]++
+		return true
+	}
+	l.omitted[group] = l.omitted[group].plus(1, now)
+	l.metrics.omitted.Inc()
+	return false
+}
+
+// reportOmitted adds a line for each group that has exceeded its limit. Unless the log is closing, it waits until a gap
+// is a second old, so that a flood adds one such line a second.
+func (l *Log) reportOmitted(closing bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for group, g := range l.omitted {
+		if closing || time.Since(g.since) >= time.Second {
+			g.emit(l.lines, "limit", group)
+			delete(l.omitted, group)
+		}
+	}
+}
+
+// Close writes the remaining lines. It gives up after closeTimeout, so that a blocked disk cannot keep a process alive.
+func (l *Log) Close() {
+	if l != nil {
+		l.start()
+		l.close()
+	}
+}
+
+// gap counts calls that have no line.
+type gap struct {
+	calls int
+	since time.Time // of the first one
+}
+
+func (g gap) plus(calls int, since time.Time) gap {
+	if g.calls == 0 || since.Before(g.since) {
+		g.since = since
+	}
+	return gap{g.calls + calls, g.since}
+}
+
+// emit writes the gap's line. key is optional.
+func (g gap) emit(to slog.Handler, reason, key string) {
+	attributes := []slog.Attr{slog.String("reason", reason), slog.Int("lines", g.calls), slog.Time("since", g.since.UTC())}
+	emit(to, time.Now(), "gap", appendText(attributes, "key", key)...)
+}
+
+// emit uses the handler directly, because a slog.Logger would also look up its caller.
+func emit(to slog.Handler, at time.Time, message string, attributes ...slog.Attr) {
+	r := slog.NewRecord(at.UTC(), slog.LevelInfo, message, 0)
+	r.AddAttrs(attributes...)
+	_ = to.Handle(context.Background(), r) // writes to memory
+}
