@@ -3,6 +3,7 @@ module github.com/tallystick/tallystick
 go 1.27.0
 
 require (
+	github.com/DeRuina/timberjack v1.4.11
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/btcsuite/btcd/btcec/v2 v2.5.1

@@ -1,5 +1,5 @@
 // Package accesslog records which API key made which call, as one line of JSON for each call. JSON-RPC, the explorer and
-// the approvals service share it.
+// the approvals service share it. docs/operate/access-log.md describes the lines.
 //
 // A call never waits for the disk. It adds its line to a buffer, which one goroutine writes a few times a second, and
 // never syncs. If the buffer is full or a write fails, the lines are dropped and counted, and the next write reports
@@ -13,6 +13,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"time"
 )
@@ -22,7 +23,11 @@ const linesPerSecond = 10
 
 // Options configure a Log.
 type Options struct {
-	Stream io.Writer // receives the lines
+	// The log is the file Name.jsonl in Dir, which is created for the first line. If Dir is empty, lines go to Stream.
+	Dir, Name string
+	Stream    io.Writer
+	// CheckSpace returns an error if the log must not take more of a directory's disk. It is optional.
+	CheckSpace func(dir string) error
 	// Problems receives the causes of dropped lines. It is optional.
 	Problems *slog.Logger
 }
@@ -41,7 +46,11 @@ type Log struct {
 
 // New returns a log without touching the disk. The caller must call Close.
 func New(o Options) *Log {
-	l := &Log{writer: newWriter(o.Stream, problemsOf(o)), counts: map[string]int{}, omitted: map[string]gap{}}
+	out := o.Stream
+	if o.Dir != "" {
+		out = &files{path: filepath.Join(o.Dir, o.Name+extension), checkSpace: o.CheckSpace, problems: problemsOf(o), fileMiB: fileMiB}
+	}
+	l := &Log{writer: newWriter(out, problemsOf(o)), counts: map[string]int{}, omitted: map[string]gap{}}
 	l.lines = slog.NewJSONHandler(&l.buffer, nil)
 	l.start = sync.OnceFunc(func() { go l.run(l.reportOmitted) })
 	return l

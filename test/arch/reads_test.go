@@ -46,6 +46,7 @@ var reviewedReads = map[string]string{
 	"node/storage/checkpoint.copyFile":     "it streams a regular file",
 	"node/storage/snapshot.OpenFile":       "it streams entries through readEntry",
 	"node/storage/snapshot.readEntry":      "it checks the entry's size first",
+	"rpc/accesslog.prepare":                "it reads one byte",
 	"tools/recovery.ImportSnapshot":        "it streams entries through readEntry",
 	"tools/successor.transactions":         "it reads from memory",
 	"rpc/apikey.tryEdit":                   "it opens the file to identify it and to append",
