@@ -46,6 +46,23 @@ func TestDiagnosisDependsOnTheNameOfACauseAndNotOnItsMessage(t *testing.T) {
 	}
 }
 
+func TestAdviceDependsOnTheKindOfAPauseAndNotOnItsReason(t *testing.T) {
+	t.Parallel()
+	e := pausedInLongHalt(t)
+	e.status.Height = 0
+	const reason = `"reason": "it has no last-sign state and could start a second history"`
+	for fields, firstBlock := range map[string]bool{
+		`"kind": "firstBlock", "reason": "reworded"`: true,
+		`"kind": "unknownVotes", ` + reason:          false,
+		reason:                                       true, // a node of 0.9.0 stores no kind
+	} {
+		write(t, e.home.ValidatorPauseFile(), `{"height": 1, "waiting": 1, `+fields+`}`)
+		if r := (&Report{Findings: e.findings()}); r.finds("votes", signer.FirstBlockRemedy) != firstBlock {
+			t.Errorf("%s:\n%s", fields, r.Text())
+		}
+	}
+}
+
 func TestUnknownCauseIsAFailureWithoutAdviceThatCouldForkTheChain(t *testing.T) {
 	t.Parallel()
 	const lost = "voting is paused: block 10 was probably committed; " + signer.LostVotesRemedy

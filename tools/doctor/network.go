@@ -80,7 +80,7 @@ func halted(e *evidence) []Finding {
 		return nil
 	case causes.Has(wire.CauseLostVotes), e.lostBlocks() != "": // reported by pausedVoting or missingData
 		return nil
-	case s.Height == 0 && len(e.settings.P2P.Peers) == 0 && e.pauseReason() == signer.FirstBlockReason: // reported by pausedVoting
+	case s.Height == 0 && len(e.settings.P2P.Peers) == 0 && e.pausedBeforeFirstBlock(): // reported by pausedVoting
 		return nil
 	case s.CatchingUp:
 		return []Finding{{Severity: Warning, Problem: "the node is behind the network: " + e.chainProblem(), Cost: stale,
@@ -140,6 +140,12 @@ func (e *evidence) pauseReason() string {
 	return ""
 }
 
+// pausedBeforeFirstBlock reports whether this founder does not vote until it knows that its network is new.
+func (e *evidence) pausedBeforeFirstBlock() bool {
+	hold := e.pause()
+	return hold != nil && hold.Kind == signer.PauseBeforeFirstBlock
+}
+
 // lostVotes describes how the validator's own lost votes keep it from voting, or returns "".
 func (e *evidence) lostVotes() string {
 	if causes := e.reported(); causes.Has(wire.CauseLostVotes) {
@@ -168,7 +174,7 @@ func pausedVoting(e *evidence) []Finding {
 			Remedy: "do not resume voting until the problem that the node reports has been diagnosed"}}
 	}
 	problem := "this validator has paused voting: "
-	if reason == signer.FirstBlockReason && (e.status == nil || e.status.Height == 0) {
+	if e.pausedBeforeFirstBlock() && (e.status == nil || e.status.Height == 0) {
 		if len(e.settings.P2P.Peers) == 0 {
 			return []Finding{{Severity: Failure, Problem: problem + reason, Cost: notVoting, Remedy: signer.FirstBlockRemedy}}
 		}

@@ -11,8 +11,6 @@ const (
 	FirstBlockRemedy = "if the network has blocks, restore a backup or, if other nodes have the blocks, add them to p2p.peers; " +
 		"only if it has never committed a block, start this node with --new-chain-until (under Helm, set newChainUntil), " +
 		"or stop it and run `tally resume-votes --height 1`"
-	// soleFirstBlockReason is the same reason in a pause file of release 0.5.0.
-	soleFirstBlockReason = FirstBlockReason + " alone"
 )
 
 // PauseFirstBlock pauses voting at height 1, if the node has no blocks and no record of what its key has signed.
@@ -23,7 +21,7 @@ func (s *Signer) PauseFirstBlock(commitsAlone bool) {
 	replaced := s.KeyReplaced && (s.Remote == nil || commitsAlone)
 	lacksLastSignState := s.Lost || replaced
 	if lacksLastSignState && s.hold == nil && s.blank() {
-		s.hold = &VoteHold{Height: 1, Reason: FirstBlockReason}
+		s.hold = &VoteHold{Kind: PauseBeforeFirstBlock, Height: 1, Reason: FirstBlockReason}
 		s.waitsAt(1)
 	}
 }
@@ -39,7 +37,7 @@ func (s *Signer) AwaitsFirstBlock() bool {
 }
 
 func (s *Signer) awaitsFirstBlock() bool {
-	return s.hold != nil && s.hold.Reason == FirstBlockReason && !s.hold.overridden() && s.blank()
+	return s.hold != nil && s.hold.Kind == PauseBeforeFirstBlock && !s.hold.overridden() && s.blank()
 }
 
 // AllowFirstBlock ends the pause if AwaitsFirstBlock is true. Call it when the network is known to be new.

@@ -21,9 +21,7 @@ func PauseRestored(file string) error {
 		return err
 	}
 	hasHeight := h != nil && h.Height != 0
-	// These pauses can end before quietHeights blocks are committed.
-	mayEndEarly := hasHeight && (h.Reason == FirstBlockReason || h.Reason == unseenReason)
-	if !hasHeight || mayEndEarly {
+	if !hasHeight || h.Kind.mayEndEarly() {
 		return atomicfile.WriteFile(file, 0o600, []byte(restoredMarker))
 	}
 	h.Restored = true

@@ -164,7 +164,7 @@ func (s *Signer) openHold() (err error) {
 	}
 	// A pause that has begun keeps its height, unless it can end without quietHeights at the end of the chain.
 	begun := s.hold != nil && !s.restored()
-	mayEndEarly := begun && (s.hold.provisional() || s.hold.Reason == FirstBlockReason)
+	mayEndEarly := begun && (s.hold.provisional() || s.hold.Kind == PauseBeforeFirstBlock)
 	s.Lost = s.Lost && (!begun || mayEndEarly)
 	return nil
 }

@@ -19,7 +19,7 @@ const unseenReason = "its signer refuses to vote in an earlier round, so it may 
 
 // provisional reports whether a probe can end the pause. The pause may be nil.
 func (h *VoteHold) provisional() bool {
-	return h != nil && h.Reason == unseenReason && !h.overridden()
+	return h != nil && h.Kind == PauseRefusedProbe && !h.overridden()
 }
 
 // nextProbe returns the first precommit at a height that the signer may not have signed for this node, given the
@@ -79,7 +79,7 @@ func (s *Signer) pauseForRefusal(height int64, refusal error) error {
 	if s.hold == nil || s.hold.overridden() {
 		s.Log.Warn("voting is paused until this block is committed without this validator",
 			"reason", unseenReason, "height", height, "err", refusal)
-		s.hold = &VoteHold{Height: height, Reason: unseenReason}
+		s.hold = &VoteHold{Kind: PauseRefusedProbe, Height: height, Reason: unseenReason}
 		s.waitsAt(height)
 	}
 	return fmt.Errorf("%w: %w", ErrPaused, refusal)

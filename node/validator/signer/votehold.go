@@ -20,6 +20,8 @@ const quietHeights = 4
 
 // VoteHold describes a pause in voting. It is stored as JSON until the pause ends.
 type VoteHold struct {
+	// Kind determines how the pause ends.
+	Kind PauseKind `json:"kind"`
 	// Height is the height of the latest unknown vote.
 	Height int64 `json:"height"`
 	// Reason is a description for the operator.
@@ -68,7 +70,7 @@ func ReadHold(file string) (*VoteHold, error) {
 		return nil, nil
 	}
 	if string(data) == restoredMarker {
-		return &VoteHold{Reason: restoredReason, Restored: true}, nil
+		return &VoteHold{Kind: PauseUnknownVotes, Reason: restoredReason, Restored: true}, nil
 	}
 	h := new(VoteHold)
 	if err == nil {
@@ -79,8 +81,8 @@ func ReadHold(file string) (*VoteHold, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the voting pause file %s: %w", file, err)
 	}
-	if h.Reason == soleFirstBlockReason {
-		h.Reason = FirstBlockReason
+	if h.Kind == "" {
+		h.Kind = kindOfReason(h.Reason)
 	}
 	return h, nil
 }
@@ -98,7 +100,7 @@ func (h *VoteHold) write(file string) error {
 
 // holdFor starts or extends a pause for an unknown vote at a height. The caller must hold mu.
 func (s *Signer) holdFor(height int64, reason string) {
-	h, logged := VoteHold{Height: height, Reason: reason, Restored: s.restored()}, false
+	h, logged := VoteHold{Kind: PauseUnknownVotes, Height: height, Reason: reason, Restored: s.restored()}, false
 	if s.hold != nil && !s.hold.provisional() {
 		if s.hold.Height >= height {
 			return
