@@ -170,17 +170,15 @@ func newStatus() *cobra.Command {
 }
 
 func statusText(s *wire.Status) string {
-	state := "up to date"
+	state, separator := "up to date", ", but "
 	if s.Height == 0 {
-		state = "no blocks yet"
+		state, separator = "no blocks yet", ": "
 	}
 	if s.CatchingUp {
-		state = "catching up with the network"
+		state, separator = "catching up with the network", ": "
 	}
-	if s.Reason != "" && state == "up to date" {
-		state += ", but " + s.Reason
-	} else if s.Reason != "" {
-		state += ": " + s.Reason
+	if s.Reason != "" {
+		state += separator + s.Reason
 	}
 	if s.Halted != "" {
 		state = "halted: " + s.Halted

@@ -66,7 +66,7 @@ func (p *page) examine(d draft, keys *txfile.Progress) ([]finding, error) {
 	if p.Book == nil && p.loadError != nil && !isCancellation(&d.File.Body) { // the payees cannot be checked
 		return nil, p.loadError
 	}
-	if closed, err := p.closedVote(d); err != nil {
+	if closed, _, err := p.closedVote(d); err != nil {
 		return nil, err
 	} else if closed != "" {
 		return nil, reject(http.StatusConflict, "this vote can no longer be cast, because %s", closed)

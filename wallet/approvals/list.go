@@ -102,6 +102,6 @@ func (p *page) awaits(d draft, signer crypto.Address) (bool, error) {
 	if err != nil || !progress.Needs(signer) {
 		return err != nil, err
 	}
-	closed, err := p.closedVote(d)
+	closed, _, err := p.closedVote(d)
 	return closed == "", err
 }

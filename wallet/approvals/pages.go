@@ -9,7 +9,6 @@ import (
 	"html/template"
 	"net/http"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -212,12 +211,13 @@ func (p *page) summarise(d draft, limit int) (s *summary, err error) {
 		return s, err
 	}
 	s.KeyChange = changeOf(body, keysOf(s.Progress.Accounts[0]))
+	var alreadyVoted bool
 	if !s.Sending { // otherwise the draft itself may just have been cast
-		s.Closed, err = p.closedVote(d)
+		s.Closed, alreadyVoted, err = p.closedVote(d)
 	}
 	if s.Closed != "" {
 		s.Status = "voting closed"
-		if strings.HasPrefix(s.Closed, alreadyVoted) {
+		if alreadyVoted {
 			s.Status = "already voted"
 		}
 		return s, nil

@@ -73,32 +73,30 @@ func (d draft) votesOn(member crypto.Address, proposal uint64, veto bool) bool {
 	return ok && d.Outcome == "" && d.File.Body.Sender == member && vote.Proposal == proposal && (vote.Choice == ledger.ChoiceVeto) == veto
 }
 
-// alreadyVoted starts the result of closedVote if other members can still vote.
-const alreadyVoted = "the member has already voted"
-
 // closedVote says why the ledger will never accept a draft's vote. It returns "" if it may, or if the draft is no vote.
-func (p *page) closedVote(d draft) (string, error) {
+// The result alreadyVoted means that other members can still vote.
+func (p *page) closedVote(d draft) (reason string, alreadyVoted bool, err error) {
 	vote, ok := d.File.Body.Op.(*ledger.CastVote)
 	if !ok {
-		return "", nil
+		return "", false, nil
 	}
 	proposal, err := p.proposal(vote.Proposal)
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	veto := vote.Choice == ledger.ChoiceVeto
 	switch waiting := proposal.Status == ledger.ProposalWaiting.String(); {
 	case waiting && !veto:
-		return fmt.Sprintf("proposal %d has already passed, and can only be vetoed", vote.Proposal), nil
+		return fmt.Sprintf("proposal %d has already passed, and can only be vetoed", vote.Proposal), false, nil
 	case !waiting && proposal.Status != ledger.ProposalOpen.String():
-		return fmt.Sprintf("proposal %d has closed: its status is %s", vote.Proposal, proposal.Status), nil
+		return fmt.Sprintf("proposal %d has closed: its status is %s", vote.Proposal, proposal.Status), false, nil
 	}
 	for _, cast := range proposal.Votes {
 		if cast.Member == d.File.Body.Sender && (cast.Choice == "veto") == veto {
-			return fmt.Sprintf("%s %s on proposal %d", alreadyVoted, cast.Choice, vote.Proposal), nil
+			return fmt.Sprintf("the member has already voted %s on proposal %d", cast.Choice, vote.Proposal), true, nil
 		}
 	}
-	return "", nil
+	return "", false, nil
 }
 
 // ballot is how one of the organisation's members has voted, and how it can vote.
