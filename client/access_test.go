@@ -241,3 +241,26 @@ func TestNotKeptErrorReportsThatOnlyThePredecessorHasMore(t *testing.T) {
 		t.Errorf("got %+v", e)
 	}
 }
+
+func TestNotKeptErrorHasTheEarliestRetainedHeight(t *testing.T) {
+	const released = "this node retains only the blocks from height 7 onwards" // as 0.9.0 answers, without the field
+	for _, c := range []struct {
+		message     string
+		field, want uint64
+	}{
+		{"reworded", 9, 9},
+		{released, 9, 9},
+		{released, 0, 7},
+		{released + `, and no blocks of the predecessor network "old"`, 0, 7},
+		{"the node does not retain the requested blocks", 0, 0},
+	} {
+		n := newFake(t, "net-a")
+		n.on("ledger_getHistory", func([]json.RawMessage) (any, *fakeError) {
+			return nil, &fakeError{wire.CodeNotFound, c.message, wire.ErrorData{Name: "notKept", EarliestHeight: c.field}}
+		})
+		_, err := dial(t, n).History(t.Context(), wire.Subject{Reference: "inv-1"}, wire.Page{})
+		if got := wants(t, err, "notKept").EarliestHeight; got != c.want {
+			t.Errorf("%+v: got height %d", c, got)
+		}
+	}
+}

@@ -115,6 +115,8 @@ type Error struct {
 	// RetryAfter is how long to wait before calling the node again, or 0 if the
 	// node did not specify it.
 	RetryAfter time.Duration
+	// EarliestHeight is set for the error notKept. It is the earliest block that the answering node retains, or 0 if unknown.
+	EarliestHeight uint64
 	// OnlyPredecessor is set for the error notKept if the node has every block of a successor network, so that only the
 	// predecessor's records can have more.
 	OnlyPredecessor bool
@@ -269,10 +271,23 @@ func fromNode(url string, called rpc.Error) *Error {
 	e.Name = cmp.Or(data.Name, nameUnknown)
 	e.RetryAfter = time.Duration(min(data.RetryAfterMs, 1<<31)) * time.Millisecond
 	e.Hint = data.Hint
+	e.EarliestHeight = earliestHeight(data, e.Message)
 	e.OnlyPredecessor = data.OnlyPredecessor
 	e.LedgerCode = ledger.Code(data.Code)
 	e.Hash = data.Hash
 	e.BodyHash = data.BodyHash
 	e.Leg, e.Address = data.Leg, data.Address
 	return e
+}
+
+// earliestHeight returns Error.EarliestHeight. A node of 0.9.0 has that height only in its message. Its status is no
+// substitute, because a load balancer can send the next call to a node with more history.
+func earliestHeight(data wire.ErrorData, message string) (height uint64) {
+	if data.Name != "notKept" || data.EarliestHeight != 0 {
+		return data.EarliestHeight
+	}
+	if _, err := fmt.Sscanf(message, "this node retains only the blocks from height %d onwards", &height); err != nil {
+		return 0
+	}
+	return height
 }

@@ -177,7 +177,8 @@ func (f *follower) followNode(ctx context.Context, one *Client) error {
 			return badAnswer(n.url, err)
 		}
 		if e := notice.Error; e != nil {
-			return &Error{Code: e.Code, Name: e.Data.Name, Message: e.Message, Hint: e.Data.Hint, Node: n.url}
+			return &Error{Code: e.Code, Name: e.Data.Name, Message: e.Message, Hint: e.Data.Hint, Node: n.url,
+				EarliestHeight: earliestHeight(e.Data, e.Message)}
 		}
 		if err := f.take(ctx, one, notice); err != nil || f.done {
 			return err

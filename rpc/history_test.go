@@ -141,7 +141,9 @@ func TestHistoryReportsThatOlderItemsWerePruned(t *testing.T) {
 			h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", alice, pageOf(limit, page.Next))
 		}
 	}
-	h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", strangerAddress)
+	if e := h.refused(t, wire.CodeNotFound, "notKept", "ledger_getHistory", strangerAddress); e.Data.EarliestHeight != 2 {
+		t.Errorf("the error does not name block 2 as the earliest: %+v", e.Data)
+	}
 }
 
 // An incomplete list of debits must not look complete, or a duplicate payment would go unnoticed.

@@ -269,6 +269,7 @@ func (e *NotKeptError) onlyPredecessor() bool { return e.Predecessor != nil && e
 // Unwrap returns the errors that the client and the feed receive.
 func (e *NotKeptError) Unwrap() []error {
 	public := jsonrpc.KindNotKept.With("%s", e.Error())
+	public.Data.EarliestHeight = uint64(e.From)
 	if e.onlyPredecessor() {
 		public.Data.OnlyPredecessor, public.Data.Hint = true, wire.PredecessorHint
 	}

@@ -71,7 +71,8 @@ var typeTexts = map[string]string{
 		"After a timeout, `hash` identifies the awaited transaction. " +
 		"After a nonce conflict, the `hash` field identifies the transaction that already uses the nonce. " +
 		"`leg` (an index into legs, from 0) and `address` identify the cause of a rejection, " +
-		"if a single leg or address is responsible.",
+		"if a single leg or address is responsible. " +
+		"For notKept, `earliestHeight` is the earliest block that the answering node retains; if it is omitted, that block is unknown.",
 	"Leg": "One movement of a transfer. The `from` account must authorise it, or in transferFrom must have granted an allowance to the sender.",
 	"Key": "One of an account's keys, and its weight.",
 	"Capture": "An amount to capture from a hold. The `by` account must authorise the capture, " +

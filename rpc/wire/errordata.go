@@ -16,5 +16,6 @@ type ErrorData struct {
 
 	RetryAfterMs uint64 `json:"retryAfterMs,omitempty"` // rateLimited: milliseconds until another call is allowed
 
-	OnlyPredecessor bool `json:"onlyPredecessor,omitempty"` // notKept: the node lacks only the blocks of the predecessor network
+	EarliestHeight  uint64 `json:"earliestHeight,omitempty"`  // notKept: the earliest block that the node retains, or 0 if unknown
+	OnlyPredecessor bool   `json:"onlyPredecessor,omitempty"` // notKept: the node lacks only the blocks of the predecessor network
 }

@@ -3,10 +3,9 @@ package payrun
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math"
-	"regexp"
-	"strconv"
 	"time"
 
 	"github.com/tallystick/tallystick/client"
@@ -41,9 +40,6 @@ func (s *search) pendingTransaction(ctx context.Context, hash crypto.Hash) (*wir
 	return nil, failure
 }
 
-// retainedFrom finds a node's earliest block in its error notKept, which has no field for it.
-var retainedFrom = regexp.MustCompile(`from height (\d+) onwards`)
-
 // notePruning records whether the blocks whose absence has ended the search are inside the period.
 func (s *search) notePruning(ctx context.Context, notKept error) error {
 	status, err := s.node.Status(ctx)
@@ -51,12 +47,12 @@ func (s *search) notePruning(ctx context.Context, notKept error) error {
 		return err
 	}
 	var from uint64
-	if m := retainedFrom.FindStringSubmatch(notKept.Error()); m != nil {
-		from, _ = strconv.ParseUint(m[1], 10, 64)
+	if e, is := errors.AsType[*client.Error](notKept); is {
+		from = e.EarliestHeight
 	}
 	earliest := int64(status.EarliestBlockTime)
-	if status.EarliestHeight < from || status.EarliestHeight == 1 && status.Predecessor == nil {
-		earliest = 0 // this is not the node that lacks the blocks
+	if from == 0 || status.EarliestHeight < from {
+		earliest = 0 // this may not be the node that lacks the blocks
 	}
 	if earliest != 0 && earliest < s.review.Since.Unix() {
 		return nil

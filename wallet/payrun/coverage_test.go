@@ -11,7 +11,6 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -27,16 +26,16 @@ func compareOn(t *testing.T, node Node) error {
 // prunedBelow is a node whose history query reaches another node, which has the blocks from a height.
 type prunedBelow struct {
 	*office
-	from ledger.Height
+	from uint64 // 0 if the error does not say
 }
 
 func (n prunedBelow) DebitsLike(context.Context, crypto.Address, crypto.Address, *client.DebitFilter, ledger.UnixTime, wire.Page) (*wire.HistoryPage, error) {
-	return nil, &client.Error{Name: "notKept", Message: (&native.NotKeptError{From: n.from}).Error()}
+	return nil, &client.Error{Name: "notKept", EarliestHeight: n.from}
 }
 
 func TestDuplicateCheckIsIncompleteIfAnyNodeLacksHistory(t *testing.T) {
 	o := &office{Client: devnetNode, prunedAt: 1} // the node reports that its oldest block, 2, predates the searched period
-	for from, complete := range map[ledger.Height]bool{2: true, 90: false} {
+	for from, complete := range map[uint64]bool{2: true, 90: false, 0: false} {
 		if err := compareOn(t, prunedBelow{o, from}); (err == nil) != complete {
 			t.Errorf("with the blocks from %d: %v", from, err)
 		}

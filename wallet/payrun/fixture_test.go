@@ -216,7 +216,7 @@ func (o *office) DebitsLike(
 	ctx context.Context, account, asset crypto.Address, filter *client.DebitFilter, since ledger.UnixTime, page wire.Page,
 ) (*wire.HistoryPage, error) {
 	if o.prunedAt != 0 {
-		return nil, &client.Error{Code: wire.CodeNotFound, Name: "notKept"}
+		return nil, &client.Error{Code: wire.CodeNotFound, Name: "notKept", EarliestHeight: 2}
 	}
 	page.Limit = min(page.Limit, 3) // so that every search reads several pages
 	return o.Client.DebitsLike(ctx, account, asset, filter, since, page)

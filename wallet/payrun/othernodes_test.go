@@ -15,7 +15,6 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
-	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
@@ -82,7 +81,7 @@ func (n *partialNode) answer(ctx context.Context, upstream *rpc.Client, method s
 	case n.noPayees && len(params) > 4:
 		return nodeError(-32602, "invalidParams", "too many parameters")
 	case params[3].(object)["cursor"] == missing:
-		return nodeError(wire.CodeNotFound, "notKept", (&native.NotKeptError{From: ledger.Height(n.from)}).Error())
+		return object{"error": object{"code": wire.CodeNotFound, "message": "pruned", "data": wire.ErrorData{Name: "notKept", EarliestHeight: n.from}}}
 	}
 	var result object
 	if err := upstream.CallContext(ctx, &result, method, params...); err != nil {
