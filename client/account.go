@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -16,12 +15,12 @@ import (
 //
 // Any issuer can add balances until the response is too large. Prefer AccountInfo, Balance and Balances.
 func (c *Client) Account(ctx context.Context, address crypto.Address, height *ledger.Height) (*wire.Account, error) {
-	return required[wire.Account](ctx, c, fmt.Sprintf("account %s", address), "ledger_getAccount", at(height, address)...)
+	return required[wire.Account](ctx, c, entity{"account", address}, "ledger_getAccount", at(height, address)...)
 }
 
 // AccountInfo is like Account, without the balances.
 func (c *Client) AccountInfo(ctx context.Context, address crypto.Address, height *ledger.Height) (*wire.AccountInfo, error) {
-	return required[wire.AccountInfo](ctx, c, fmt.Sprintf("account %s", address), "ledger_getAccountInfo", at(height, address)...)
+	return required[wire.AccountInfo](ctx, c, entity{"account", address}, "ledger_getAccountInfo", at(height, address)...)
 }
 
 // Balance returns an account's balance of one asset, which is zero if it has

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
@@ -13,7 +12,7 @@ import (
 // Allowance returns an allowance as of the latest block. If it does not exist or has expired, the error has the
 // name NameNotFound.
 func (c *Client) Allowance(ctx context.Context, id ledger.AllowanceID) (*wire.Allowance, error) {
-	return required[wire.Allowance](ctx, c, "the allowance", "ledger_getAllowance", id)
+	return required[wire.Allowance](ctx, c, entity{kind: "allowance"}, "ledger_getAllowance", id)
 }
 
 // Allowances returns every allowance that matches the filter, fetching as many pages as needed.
@@ -44,7 +43,7 @@ func (c *Client) Sponsored(ctx context.Context, member crypto.Address) (*wire.Sp
 // result is complete, it is a lower bound.
 func (c *Client) SponsoredSample(ctx context.Context, member crypto.Address) (_ *wire.Sponsored, complete bool, _ error) {
 	part := func(cursor string) (*wire.Sponsored, error) {
-		return required[wire.Sponsored](ctx, c, fmt.Sprintf("member %s", member), "ledger_getSponsored", member, wire.Page{Limit: maxPageLimit, Cursor: cursor})
+		return required[wire.Sponsored](ctx, c, entity{"member", member}, "ledger_getSponsored", member, wire.Page{Limit: maxPageLimit, Cursor: cursor})
 	}
 	first, err := part("")
 	if err != nil {
@@ -67,7 +66,7 @@ func (c *Client) SponsoredSample(ctx context.Context, member crypto.Address) (_ 
 func (c *Client) MemberDeposits(ctx context.Context, member crypto.Address) (assets []crypto.Address, _ error) {
 	for cursor := new(hex.EncodeToString(ledger.KeyDeposit(crypto.Address{}))); cursor != nil; {
 		page := wire.Page{Limit: maxPageLimit, Cursor: *cursor}
-		part, err := required[wire.Sponsored](ctx, c, fmt.Sprintf("member %s", member), "ledger_getSponsored", member, page)
+		part, err := required[wire.Sponsored](ctx, c, entity{"member", member}, "ledger_getSponsored", member, page)
 		if err != nil {
 			return nil, err
 		}

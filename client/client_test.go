@@ -137,7 +137,9 @@ func TestNullRPCResultIsTreatedAsNotFound(t *testing.T) {
 	}
 	c := dial(t, n)
 	_, err := c.Account(t.Context(), crypto.Address{1}, nil)
-	wants(t, err, NameNotFound)
+	if e := wants(t, err, NameNotFound); e.Missing != "account" {
+		t.Errorf("the missing object is %q, want an account", e.Missing)
+	}
 	if r, err := c.Receipt(t.Context(), crypto.Hash{}); r != nil || err != nil {
 		t.Errorf("receipt %v, %v", r, err)
 	}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -11,7 +10,7 @@ import (
 // DepositAsset returns the bank behind a deposit asset, and its reserve. For any other asset, the error has the name
 // NameNotFound.
 func (c *Client) DepositAsset(ctx context.Context, asset crypto.Address) (*wire.Deposit, error) {
-	return required[wire.Deposit](ctx, c, fmt.Sprintf("deposit asset %s", asset), "ledger_getDeposit", asset)
+	return required[wire.Deposit](ctx, c, entity{"deposit asset", asset}, "ledger_getDeposit", asset)
 }
 
 // DepositChoices returns every deposit asset that an account has chosen, in ascending order of reserve asset. The

@@ -115,6 +115,8 @@ type Error struct {
 	// RetryAfter is how long to wait before calling the node again, or 0 if the
 	// node did not specify it.
 	RetryAfter time.Duration
+	// Missing is set for NameNotFound. It is the kind of the object, such as "account", "asset" or "hold".
+	Missing string
 	// EarliestHeight is set for the error notKept. It is the earliest block that the answering node retains, or 0 if unknown.
 	EarliestHeight uint64
 	// OnlyPredecessor is set for the error notKept if the node has every block of a successor network, so that only the

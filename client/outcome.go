@@ -130,7 +130,7 @@ func showsTwin(r *wire.Receipt, tx *ledger.Tx) bool {
 // verifies the committed transaction, because a corrupted hash in the node's response could make tx look like
 // another sender's transaction.
 func (c *Client) twinOutcome(ctx context.Context, tx *ledger.Tx, id identity, o *wire.Outcome) (*wire.Outcome, error) {
-	found, err := required[wire.Transaction](ctx, c, "transaction "+o.Receipt.Hash.String(), "ledger_getTransaction", o.Receipt.Hash)
+	found, err := required[wire.Transaction](ctx, c, entity{"transaction", o.Receipt.Hash}, "ledger_getTransaction", o.Receipt.Hash)
 	if err != nil {
 		return nil, err
 	}

@@ -56,13 +56,13 @@ func (c *Client) BlockByHash(ctx context.Context, hash crypto.Hash) (*wire.Block
 }
 
 func (c *Client) block(ctx context.Context, which any) (*wire.Block, error) {
-	return required[wire.Block](ctx, c, fmt.Sprintf("block %v", which), "ledger_getBlock", which)
+	return required[wire.Block](ctx, c, entity{"block", which}, "ledger_getBlock", which)
 }
 
 // Asset returns the asset with the given address or symbol. If it does not
 // exist, the error has the name NameNotFound.
 func (c *Client) Asset(ctx context.Context, addressOrSymbol string) (*wire.Asset, error) {
-	return required[wire.Asset](ctx, c, fmt.Sprintf("asset %s", strconv.Quote(addressOrSymbol)), "ledger_getAsset", addressOrSymbol)
+	return required[wire.Asset](ctx, c, entity{"asset", strconv.Quote(addressOrSymbol)}, "ledger_getAsset", addressOrSymbol)
 }
 
 // Assets returns a page of assets in ascending order of address. The zero Page
@@ -157,12 +157,24 @@ func findOnAny[T any](ctx context.Context, c *Client, method string, args ...any
 	return nil, failure
 }
 
-// The required function calls an RPC method, and turns a null result into a NameNotFound error. The argument
-// named what describes the object in the error message.
-func required[T any](ctx context.Context, c *Client, what, method string, args ...any) (*T, error) {
+// entity identifies an object on the ledger in an error.
+type entity struct {
+	kind string // see Error.Missing
+	id   any    // nil if the message omits it
+}
+
+func (e entity) String() string {
+	if e.id == nil {
+		return "the " + e.kind
+	}
+	return fmt.Sprintf("%s %v", e.kind, e.id)
+}
+
+// The required function calls an RPC method, and turns a null result into a NameNotFound error.
+func required[T any](ctx context.Context, c *Client, what entity, method string, args ...any) (*T, error) {
 	v, err := optional[T](ctx, c, method, args...)
 	if err == nil && v == nil {
-		err = &Error{Code: wire.CodeNotFound, Name: NameNotFound, Message: what + " is not on the ledger"}
+		err = &Error{Code: wire.CodeNotFound, Name: NameNotFound, Message: what.String() + " is not on the ledger", Missing: what.kind}
 	}
 	return v, err
 }
@@ -170,13 +182,13 @@ func required[T any](ctx context.Context, c *Client, what, method string, args .
 // Authority returns the keys that must sign an account's transactions. If the
 // account does not exist, the error has the name NameNotFound.
 func (c *Client) Authority(ctx context.Context, account crypto.Address) (*wire.Authority, error) {
-	return required[wire.Authority](ctx, c, fmt.Sprintf("account %s", account), "ledger_getAuthority", account)
+	return required[wire.Authority](ctx, c, entity{"account", account}, "ledger_getAuthority", account)
 }
 
 // Hold returns an open hold. If the hold has ended or never existed, or a bound API key
 // is not a party to it, the error has the name NameNotFound.
 func (c *Client) Hold(ctx context.Context, hold crypto.Address) (*wire.OpenHold, error) {
-	return required[wire.OpenHold](ctx, c, fmt.Sprintf("hold %s", hold), "ledger_getHold", hold)
+	return required[wire.OpenHold](ctx, c, entity{"hold", hold}, "ledger_getHold", hold)
 }
 
 // Holder returns the controls that an asset's issuer has set on an account.
@@ -192,7 +204,7 @@ func (c *Client) Metadata(ctx context.Context, asset crypto.Address) (*wire.Meta
 // Member returns the member with the given admin account. If it does not exist,
 // the error has the name NameNotFound.
 func (c *Client) Member(ctx context.Context, member crypto.Address) (*wire.Member, error) {
-	return required[wire.Member](ctx, c, fmt.Sprintf("member %s", member), "ledger_getMember", member)
+	return required[wire.Member](ctx, c, entity{"member", member}, "ledger_getMember", member)
 }
 
 // AllMembers returns every member, including removed ones, in ascending order
@@ -209,7 +221,7 @@ func (c *Client) Validators(ctx context.Context) (*wire.Validators, error) {
 // Proposal returns the proposal with the given number. If it does not exist, the error has the name NameNotFound.
 // DryRun is never nil if the proposal is open or waiting.
 func (c *Client) Proposal(ctx context.Context, proposal ledger.ProposalID) (*wire.Proposal, error) {
-	p, err := required[completeProposal](ctx, c, fmt.Sprintf("proposal %d", proposal), "ledger_getProposal", uint64(proposal))
+	p, err := required[completeProposal](ctx, c, entity{"proposal", proposal}, "ledger_getProposal", uint64(proposal))
 	return (*wire.Proposal)(p), err
 }
 

@@ -130,8 +130,7 @@ func fromClient(err error) error {
 	}
 	hint := commandHint(e)
 	if code == exitNotFound && hint == "" {
-		subject, _, _ := strings.Cut(e.Message, " ")
-		hint = notFoundHints[subject]
+		hint = notFoundHints[e.Missing]
 	}
 	return &failure{code: code, err: errors.New(e.Message), hint: hint, name: e.Name,
 		payment: paymentReport{Outcome: e.Outcome, Hash: e.Submitted, Leg: e.Leg, Address: e.Address}}

@@ -116,7 +116,7 @@ const frozenHint = "the issuer can lift the freeze with `tally asset unfreeze`; 
 
 const listAllowancesHint = "`tally allowance list` shows an account's allowances"
 
-// notFoundHints are the hints for missing items, by the first word of the error message.
+// notFoundHints are the hints for missing items, by client.Error.Missing.
 var notFoundHints = map[string]string{
 	"asset":    "`tally asset list` shows the assets",
 	"hold":     "the hold never existed, or it was captured, was released or has expired",
