@@ -35,8 +35,7 @@ type Options struct {
 // Log is an access log, and a prometheus.Collector of its metrics. It is safe for concurrent use. A nil Log records nothing.
 type Log struct {
 	*writer
-	lines slog.Handler // writes to the buffer
-	start func()       // starts the writer, which a server without keys never needs
+	start func() // starts the writer, which a server without keys never needs
 
 	mu      sync.Mutex     // guards the fields below
 	second  time.Time      // when the current period of the limits began
@@ -51,7 +50,6 @@ func New(o Options) *Log {
 		out = &files{path: filepath.Join(o.Dir, o.Name+extension), checkSpace: o.CheckSpace, problems: problemsOf(o), fileMiB: fileMiB}
 	}
 	l := &Log{writer: newWriter(out, problemsOf(o)), counts: map[string]int{}, omitted: map[string]gap{}}
-	l.lines = slog.NewJSONHandler(&l.buffer, nil)
 	l.start = sync.OnceFunc(func() { go l.run(l.reportOmitted) })
 	return l
 }
@@ -62,7 +60,7 @@ func problemsOf(o Options) *slog.Logger { return cmp.Or(o.Problems, slog.New(slo
 func (l *Log) Start(server string) {
 	if l != nil {
 		l.start()
-		emit(l.lines, time.Now(), "start", slog.String("server", server))
+		emit(&l.buffer, "start", "server", server)
 	}
 }
 
@@ -76,8 +74,7 @@ func (l *Log) Record(c *Call) {
 	if group, limited := c.limit(); limited && !l.admit(group, now) {
 		return
 	}
-	var space [maxAttributes]slog.Attr
-	emit(l.lines, c.Began, "call", c.appendAttributes(space[:0], now)...)
+	_, _ = l.buffer.Write(c.appendLine(make([]byte, 0, lineBytes), now)) // never fails
 }
 
 // admit counts a call against its group's limit, and reports whether it gets a line.
@@ -104,7 +101,7 @@ func (l *Log) reportOmitted(closing bool) {
 	defer l.mu.Unlock()
 	for group, g := range l.omitted {
 		if closing || time.Since(g.since) >= time.Second {
-			g.emit(l.lines, "limit", group)
+			g.emit(&l.buffer, "limit", group)
 			delete(l.omitted, group)
 		}
 	}
@@ -132,14 +129,17 @@ func (g gap) plus(calls int, since time.Time) gap {
 }
 
 // emit writes the gap's line. key is optional.
-func (g gap) emit(to slog.Handler, reason, key string) {
-	attributes := []slog.Attr{slog.String("reason", reason), slog.Int("lines", g.calls), slog.Time("since", g.since.UTC())}
-	emit(to, time.Now(), "gap", appendText(attributes, "key", key)...)
+func (g gap) emit(to io.Writer, reason, key string) {
+	fields := []any{"reason", reason, "lines", g.calls, "since", g.since.UTC()}
+	if key != "" {
+		fields = append(fields, "key", key)
+	}
+	emit(to, "gap", fields...)
 }
 
-// emit uses the handler directly, because a slog.Logger would also look up its caller.
-func emit(to slog.Handler, at time.Time, message string, attributes ...slog.Attr) {
-	r := slog.NewRecord(at.UTC(), slog.LevelInfo, message, 0)
-	r.AddAttrs(attributes...)
-	_ = to.Handle(context.Background(), r) // writes to memory
+// emit writes a line about the log itself.
+func emit(to io.Writer, message string, fields ...any) {
+	r := slog.NewRecord(time.Now().UTC(), slog.LevelInfo, message, 0)
+	r.Add(fields...)
+	_ = slog.NewJSONHandler(to, nil).Handle(context.Background(), r) // writes to memory
 }

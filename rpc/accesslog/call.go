@@ -2,9 +2,10 @@ package accesslog
 
 import (
 	"encoding/hex"
-	"log/slog"
+	"encoding/json/jsontext"
 	"net/netip"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
@@ -43,35 +44,41 @@ func (c *Call) limit() (group string, limited bool) {
 	return c.Key.Name, c.Key.Binding != nil && !c.Accepted
 }
 
-const maxAttributes = 9
+// lineBytes is a buffer size that fits nearly every line.
+const lineBytes = 768
 
-func (c *Call) appendAttributes(list []slog.Attr, ended time.Time) []slog.Attr {
-	list = append(list, slog.String("server", c.Server))
+// appendLine appends the call's line, as slog.JSONHandler would write it. That handler takes several times as long, which
+// would be a noticeable part of a small read.
+func (c *Call) appendLine(line []byte, ended time.Time) []byte {
+	line = c.Began.UTC().AppendFormat(append(line, `{"time":"`...), time.RFC3339Nano)
+	line = appendText(append(line, `","level":"INFO","msg":"call"`...), `,"server":`, c.Server)
 	if c.Key != nil {
-		list = append(list, slog.String("key", c.Key.Name))
+		line = appendText(line, `,"key":`, c.Key.Name)
 	}
 	if c.Client.IsValid() {
-		list = append(list, slog.String("client", c.Client.String()))
+		line = append(c.Client.WithZone("").AppendTo(append(line, `,"client":"`...)), '"')
 	}
-	list = appendText(list, "method", c.Method)
-	if c.About.count > 0 {
-		list = append(list, slog.Any("about", c.About.texts()))
-	}
-	if c.About.more {
-		list = append(list, slog.Bool("more", true))
-	}
+	line = c.About.appendTo(appendText(line, `,"method":`, c.Method))
 	if c.Transaction != (crypto.Hash{}) {
-		list = append(list, slog.String("transaction", c.Transaction.String()))
+		line = appendHex(append(line, `,"transaction":`...), c.Transaction[:])
 	}
-	return append(list, slog.String("result", c.Result), slog.Int64("durationUs", ended.Sub(c.Began).Microseconds()))
+	line = appendText(line, `,"result":`, c.Result)
+	line = strconv.AppendInt(append(line, `,"durationUs":`...), ended.Sub(c.Began).Microseconds(), 10)
+	return append(line, "}\n"...)
 }
 
-// appendText omits an empty text.
-func appendText(list []slog.Attr, name, text string) []slog.Attr {
+// appendText appends a field, unless its text is empty.
+func appendText(line []byte, prefix, text string) []byte {
 	if text == "" {
-		return list
+		return line
 	}
-	return append(list, slog.String(name, text))
+	line, _ = jsontext.AppendQuote(append(line, prefix...), text) // it replaces invalid UTF-8
+	return line
+}
+
+// appendHex uses lower case, because an address's checksum would cost more than the rest of its line.
+func appendHex(line, value []byte) []byte {
+	return append(hex.AppendEncode(append(line, `"0x`...), value), '"')
 }
 
 // maxSubjects is the number of addresses and hashes in a line.
@@ -108,11 +115,17 @@ func (s *Subjects) add(value []byte) {
 	}
 }
 
-// texts returns the subjects in lower case, because an address's checksum would cost more than the rest of its line.
-func (s *Subjects) texts() []string {
-	texts := make([]string, s.count)
-	for i := range texts {
-		texts[i] = "0x" + hex.EncodeToString(s.list[i].bytes[:s.list[i].size])
+func (s *Subjects) appendTo(line []byte) []byte {
+	if s.count == 0 {
+		return line
 	}
-	return texts
+	line = append(line, `,"about":[`...)
+	for i := range s.count {
+		line = append(appendHex(line, s.list[i].bytes[:s.list[i].size]), ',')
+	}
+	line[len(line)-1] = ']'
+	if s.more {
+		line = append(line, `,"more":true`...)
+	}
+	return line
 }

@@ -130,7 +130,7 @@ func (w *writer) flush() {
 	}
 	all := bytes.NewBuffer(text)
 	for _, reason := range slices.Sorted(maps.Keys(w.gaps)) {
-		w.gaps[reason].emit(slog.NewJSONHandler(all, nil), reason, "")
+		w.gaps[reason].emit(all, reason, "")
 	}
 	if all.Len() > 0 {
 		written, err := w.out.Write(all.Bytes())
