@@ -68,11 +68,11 @@ func TestCustomerKeyGetsOnlyResultsForItsAccounts(t *testing.T) {
 	eachQuery(t, 31, 40, func(t *testing.T, r *Reader, chain *explorertest.Chain) {
 		for _, names := range [][]string{{"bob"}, {"alice", "carol"}, hundredAccounts("bob", "dave")} {
 			ctx := boundTo(t, names...)
-			ownPaymentsOnly(t, ctx, r, chain.Network().Settlement)
+			ownPaymentsOnly(t, ctx, r, chain)
 			ownHoldsOnly(t, ctx, r)
 			if len(names) < 100 {
 				visibleTransactionsOnly(t, ctx, r, chain)
-				sameMovements(t, ctx, r, ledgertest.Address(names[0]))
+				sameMovements(t, ctx, r, chain, ledgertest.Address(names[0]))
 			}
 		}
 		blockRangeIsExact(t, r)
@@ -80,14 +80,25 @@ func TestCustomerKeyGetsOnlyResultsForItsAccounts(t *testing.T) {
 	})
 }
 
-func ownPaymentsOnly(t *testing.T, ctx context.Context, r *Reader, coin crypto.Address) {
-	b := apikey.BindingOf(ctx)
+// withoutCaseReferences removes the references of the clawbacks that the key's accounts did not send.
+func withoutCaseReferences(ctx context.Context, chain *explorertest.Chain, movements []Movement) []Movement {
+	for i, m := range movements {
+		if m.Type == "clawback" && !apikey.BindingOf(ctx).Allows(chain.At(ledger.Height(m.Height)).Txs[*m.Index].Sender) {
+			movements[i].Reference = ""
+		}
+	}
+	return movements
+}
+
+func ownPaymentsOnly(t *testing.T, ctx context.Context, r *Reader, chain *explorertest.Chain) {
+	b, coin := apikey.BindingOf(ctx), chain.Network().Settlement
 	own := func(a *crypto.Address) bool { return a != nil && b.Allows(*a) }
 	alice, bob := ledgertest.Address("alice"), ledgertest.Address("bob")
 	for _, f := range []PaymentFilter{{}, {Asset: &coin}, {Payer: &alice}, {Payee: &bob}, {Reference: "inv"}, {Min: big.NewRat(1, 1)},
 		{Blocks: &BlockRange{5, 20}}} {
 		r.scanLimit = MaxPaymentScan
 		want := slices.DeleteFunc(allPayments(t, t.Context(), r, f, MaxLimit, true), func(m Movement) bool { return !own(m.From) && !own(m.To) })
+		want = withoutCaseReferences(ctx, chain, want)
 		first, err := r.Payments(ctx, f, Page{})
 		if err != nil || len(want) == 0 || first.Totals.Count != uint64(len(want)) || !first.Totals.Exact {
 			t.Fatalf("%+v: want %d payments: %+v, %v", f, len(want), first, err)
@@ -102,12 +113,12 @@ func ownPaymentsOnly(t *testing.T, ctx context.Context, r *Reader, coin crypto.A
 
 // sameMovements checks that restricted and unrestricted API keys get the same movements for an account. Their queries
 // use different database indexes.
-func sameMovements(t *testing.T, bound context.Context, r *Reader, account crypto.Address) {
+func sameMovements(t *testing.T, bound context.Context, r *Reader, chain *explorertest.Chain, account crypto.Address) {
 	for _, f := range []MovementFilter{{Account: &account}, {Account: &account, Type: "holdCreated"}} {
 		read := func(ctx context.Context) []Movement {
 			return pages(t, 17, f.Type != "", func(p Page) (*List[Movement], error) { return r.Movements(ctx, f, p) })
 		}
-		wantSame(t, "movements", read(bound), read(t.Context()))
+		wantSame(t, "movements", read(bound), withoutCaseReferences(bound, chain, read(t.Context())))
 	}
 }
 

@@ -115,8 +115,10 @@ func (v viewpoint) showsReceived(pays, receives bool, received crypto.Address) b
 	return v.ofPayee
 }
 
-// present names the assets of movements, and shows each conversion from a viewpoint. It skips nil movements.
+// present names the assets of movements, and shows each conversion from a viewpoint. It removes the references that
+// the key cannot see, and skips nil movements.
 func (q *reading) present(v viewpoint, movements ...*Movement) {
+	q.hideCaseReferences(movements)
 	var refs []*AssetRef
 	for _, m := range movements {
 		if m == nil {

@@ -7,11 +7,12 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/rpc/visible"
 )
 
 // FrozenAssets returns the assets whose issuers had frozen an account at a moment, whatever its balance, by symbol.
 // Freezes are not indexed by account, so it checks only the first `limit` assets that the account has ever held, and the
-// first `limit` assets of the network.
+// first `limit` assets of the network. A bound key gets only those whose freezes it could see then.
 func (r *Reader) FrozenAssets(ctx context.Context, account crypto.Address, at Moment, limit int) ([]AssetRef, error) {
 	return view(ctx, r, func(q *reading) (frozen []AssetRef) {
 		q.requireOwn(account)
@@ -20,7 +21,7 @@ func (r *Reader) FrozenAssets(ctx context.Context, account crypto.Address, at Mo
 		holders := recordsAt[store.HolderRecord](q, uint64(store.Position(end-1).Height()), store.KindHolder, assets,
 			func(asset crypto.Address) []byte { return slices.Concat(asset[:], account[:]) })
 		for i, asset := range assets {
-			if !holders[i].Frozen {
+			if !holders[i].Frozen || !visible.Freezes(q.binding(), q.holdingBefore(asset, account, end)) {
 				continue
 			}
 			if record := recordBefore[store.AssetRecord](q, store.KindAsset, asset[:], end); freezesApply(record) {

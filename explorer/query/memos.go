@@ -6,7 +6,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 )
 
-// hideMemos removes the memos that the key may not see, and marks their lines as partial.
+// hideMemos removes the memos and case references that the key may not see, and marks their lines as partial.
 func (q *reading) hideMemos(lines []StatementLine) {
 	if q.binding() == nil {
 		return
@@ -16,8 +16,13 @@ func (q *reading) hideMemos(lines []StatementLine) {
 		q.findHiddenMemos(hidden, part)
 	}
 	for i := range lines {
-		if hidden[lines[i].position()] {
-			lines[i].Partial, lines[i].Memo = true, ""
+		line := &lines[i]
+		if !hidden[line.position()] {
+			continue
+		}
+		line.Partial, line.Memo = true, ""
+		if isClawback(line.Type) {
+			line.Reference = ""
 		}
 	}
 }

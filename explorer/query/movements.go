@@ -121,7 +121,8 @@ func (r *Reader) Movements(ctx context.Context, f MovementFilter, p Page) (*List
 			reference = nil
 		}
 		if reference != nil {
-			l.only("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference)
+			matches := q.withVisibleReference(sqlOf("(m.reference_key = ? OR m.hold_reference_key = ?)", reference, reference))
+			l.only(matches.text, matches.args...)
 		}
 		if f.Type != "" {
 			l.only(hasType(q.movementType(f.Type)))

@@ -88,6 +88,7 @@ func (q *reading) viewsOf(txs []outline) map[int64]partialView {
 		switch part, body := own[t.position], bodies[t.position]; {
 		case body == nil:
 			views[t.position] = partialView{ownPart: part}
+		case visible.Delegator(q.binding(), wireEvents(part.events[:min(len(part.events), 1)])):
 		case part.count() == t.events && visible.Whole(q.binding(), body, wireEvents(part.events)):
 		default:
 			views[t.position] = partialView{part, visible.SeesEveryUse(q.binding(), body)}
@@ -120,11 +121,11 @@ func wireEvents(events []Event) []wire.Event {
 	return out
 }
 
-// placed sets the place and hash of a transaction's events.
+// placed sets the place and hash of a partial transaction's events, and redacts them.
 func (t *Transaction) placed(events []Event) []Event {
 	out := make([]Event, len(events))
 	for i, e := range events {
-		out[i] = Event{t.Place, e.Order, &t.Hash, e.Event}
+		out[i] = Event{t.Place, e.Order, &t.Hash, visible.Redacted(e.Event)}
 	}
 	return out
 }
@@ -163,6 +164,9 @@ func (q *reading) restrictDetail(d *TransactionDetail) {
 		return
 	}
 	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(seen.events)) {
+		q.fail(ErrNotFound)
+	}
+	if q.hiddenAmong([]int64{d.position()})[d.position()] {
 		q.fail(ErrNotFound)
 	}
 	*d = TransactionDetail{Transaction: summary[0], BlockHash: d.BlockHash, Signers: []crypto.Address{}, Raw: wire.Bytes{}}

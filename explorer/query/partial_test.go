@@ -18,6 +18,9 @@ import (
 // package `visible` allows.
 func visibleTransactionsOnly(t *testing.T, ctx context.Context, r *Reader, chain *explorertest.Chain) {
 	b := apikey.BindingOf(ctx)
+	holdings := func(asset, account crypto.Address) (visible.Holding, error) {
+		return visible.ReadHolding(chain.State(chain.Top()), asset, account)
+	}
 	listed, partials := []Transaction{}, 0
 	for _, x := range everyTx(chain) {
 		var events []wire.Event
@@ -25,7 +28,11 @@ func visibleTransactionsOnly(t *testing.T, ctx context.Context, r *Reader, chain
 			events = append(events, wire.Event{Event: e})
 		}
 		d, err := r.Transaction(ctx, x.tx.Hash)
-		if !visible.Party(b, &x.tx.Body, events) {
+		hidden, failure := visible.Hidden(b, holdings, x.tx.Sender, events)
+		if failure != nil {
+			t.Fatal(failure)
+		}
+		if hidden || !visible.Party(b, &x.tx.Body, events) {
 			if err != ErrNotFound {
 				t.Fatalf("a stranger's transaction: %+v, %v", d, err)
 			}

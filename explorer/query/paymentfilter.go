@@ -145,7 +145,7 @@ func (s *paymentScan) withReference(prefix string) {
 		index = append(index, s.segmentedRange("movements_"+name, sqlOf(column+" BETWEEN ? AND ?", low, high), column))
 		either = append(either, sqlOf("m."+column+" BETWEEN ? AND ?", low, high))
 	}
-	s.conditions, s.indexes = append(s.conditions, anyOf(either)), append(s.indexes, index)
+	s.conditions, s.indexes = append(s.conditions, s.withVisibleReference(anyOf(either))), append(s.indexes, index)
 }
 
 // withAmount adds one range of smallest units for each number of decimals that the assets have.

@@ -8,8 +8,27 @@ import (
 )
 
 // positionsOf returns the first `limit` chain positions in a span that involve one of the accounts, in the page's
-// direction. It reads the accounts in groups of growing size, and each group narrows the span for the next.
+// direction. It skips those that are hidden from the key, so that they affect no page or cursor.
 func (q *reading) positionsOf(accounts []crypto.Address, s span, p Page, limit int) (positions []int64) {
+	for wanted := limit; len(positions) < limit; wanted = max(limit, batchSize) {
+		found := q.allPositionsOf(accounts, s, p, wanted)
+		hidden := q.hiddenAmong(found)
+		for _, position := range found {
+			if !hidden[position] {
+				positions = append(positions, position)
+			}
+		}
+		if len(found) < wanted {
+			break
+		}
+		s = s.after(found[wanted-1], p.Ascending)
+	}
+	return positions[:min(len(positions), limit)]
+}
+
+// allPositionsOf is like positionsOf, but skips nothing. It reads the accounts in groups of growing size, and each group
+// narrows the span for the next.
+func (q *reading) allPositionsOf(accounts []crypto.Address, s span, p Page, limit int) (positions []int64) {
 	for size := 4; len(accounts) > 0; size *= 4 {
 		group := accounts[:min(size, len(accounts))]
 		accounts = accounts[len(group):]
@@ -61,6 +80,14 @@ func (s span) from(position int64, ascending bool) span {
 		return span{max(s.low, position), s.high}
 	}
 	return span{s.low, min(s.high, position)}
+}
+
+// span.after is like span.from, but excludes the position.
+func (s span) after(position int64, ascending bool) span {
+	if ascending {
+		return s.from(position+1, true)
+	}
+	return s.from(position-1, false)
 }
 
 // pageOfAccounts reads one page of a list of the chain positions that involve some accounts. The first positions

@@ -197,7 +197,7 @@ func (b *bank) testDenials(t *testing.T, bob http.Handler) {
 }
 
 func (b *bank) testTransactions(t *testing.T, bob http.Handler) {
-	const notice = "This transaction also concerns others, so only your part is shown"
+	const notice = "Only your part of this transaction is shown"
 	batch, own := "/transactions/"+b.batch.Hash.String(), "/transactions/"+b.own.Hash.String()
 	expect(t, bob, batch, http.StatusOK, notice, "BOB-LEG", "!SECRET", "!/proof", "!Raw bytes", "!Signed by", "!Valid until", "!Body hash")
 	expect(t, bob, fmt.Sprintf("/payments/P%d-1-1", b.batchHeight), http.StatusOK, "BOB-LEG", "only your part is shown")

@@ -52,7 +52,7 @@ func (a *API) ownBlock(b *apikey.Binding, height ledger.Height) (*Block, error) 
 		if err := a.eachOwnEnvelope(b, places, own.add); err != nil {
 			return nil, err
 		}
-		hashes := make([][]byte, len(places))
+		hashes := make([][]byte, len(own.block.Hashes))
 		for i := range hashes {
 			hashes[i] = own.block.Hashes[i][:]
 		}
@@ -111,11 +111,11 @@ func (a *API) eachOwnEnvelope(b *apikey.Binding, places []ledger.Place, visit fu
 	if err != nil {
 		return err
 	}
-	return a.eachOwnReceipt(b, places, func(r *wire.Receipt) {
+	return a.eachOwnReceipt(b, places, func(r *wire.Receipt, inBlock uint32) {
 		if r.Partial {
 			visit(r, excerpt(a.node.Network(), r).envelope())
 		} else {
-			visit(r, whole.places[places[r.Index].Index].envelope)
+			visit(r, whole.places[inBlock].envelope)
 		}
 	})
 }

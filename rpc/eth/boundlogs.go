@@ -46,7 +46,7 @@ func (a *API) ownLogs(ctx context.Context, b *apikey.Binding, f *Filter, from, t
 		if height == 0 {
 			found.logs, err = a.genesisLogs(b, f)
 		} else {
-			err = a.eachOwnReceipt(b, transactions, found.addReceipt)
+			err = a.eachOwnReceipt(b, transactions, func(r *wire.Receipt, _ uint32) { found.addReceipt(r) })
 		}
 		if err != nil {
 			return nil, 0, err
@@ -96,15 +96,19 @@ func inChainOrder(places []ledger.Place) []ledger.Place {
 	return slices.Compact(places)
 }
 
-// eachOwnReceipt is like eachReceipt, but visits the key's part of each receipt, and numbers them from 0.
-func (a *API) eachOwnReceipt(b *apikey.Binding, places []ledger.Place, visit func(*wire.Receipt)) error {
+// eachOwnReceipt is like eachReceipt, but visits the key's part of each receipt, and numbers them from 0. It also
+// passes the index in the whole block. It skips every freeze that can become hidden, so that the numbers never change.
+func (a *API) eachOwnReceipt(b *apikey.Binding, places []ledger.Place, visit func(r *wire.Receipt, inBlock uint32)) error {
 	var shown wire.Receipt
 	index := uint32(0)
 	return a.eachReceipt(places, func(r *wire.Receipt) {
+		if visible.OthersFreeze(b, r.Sender, r.Events) != nil {
+			return
+		}
 		shown = *visible.Receipt(b, r)
 		shown.Index = index
 		index++
-		visit(&shown)
+		visit(&shown, r.Index)
 	})
 }
 

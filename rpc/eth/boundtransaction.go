@@ -50,8 +50,11 @@ func (a *API) ownReceipt(b *apikey.Binding, hash crypto.Hash) (*Receipt, error) 
 }
 
 // locate returns the key's outline of a receipt's block, and its part of the receipt with the index in that outline.
-// The block is nil if the key is not a party.
+// The block is nil if the key is not a party, or if eachOwnReceipt skips the transaction.
 func (a *API) locate(b *apikey.Binding, r *wire.Receipt) (*Block, *wire.Receipt, error) {
+	if r == nil || visible.OthersFreeze(b, r.Sender, r.Events) != nil {
+		return nil, nil, nil
+	}
 	part, err := a.native.VisibleReceipt(b, r)
 	if part == nil {
 		return nil, nil, err

@@ -44,17 +44,18 @@ func (b *Block) boundWhole(binding *apikey.Binding) ([]byte, error) {
 // ReadBoundNotices is like ReadNotices, but returns only the parts that a key with the binding sees, and matches
 // the filter against those parts alone. The filter's account, if set, must be in the binding, and its member
 // must not be set.
-func (f *Feed) ReadBoundNotices(binding *apikey.Binding, filter *Filter, behind wire.Cursor) *Reader {
+func (f *Feed) ReadBoundNotices(binding *apikey.Binding, holdings visible.Holdings, filter *Filter, behind wire.Cursor) *Reader {
 	accounts := binding.Accounts()
 	if filter.Account != nil {
 		accounts = []crypto.Address{*filter.Account}
 	}
 	r := f.Read(func(b *Block, after int64) ([]Item, error) {
-		return b.boundNotices(binding, accounts, filter, after), nil
+		return b.boundNotices(binding, holdings, accounts, filter, after)
 	}, behind)
 	r.end = (*Block).opaqueEnd
 	r.parts = boundParts(binding)
 	r.filter = filter
+	r.shown = func(events []wire.Event) ([]wire.Event, error) { return visible.BlockEvents(binding, holdings, events) }
 	// Seeking by asset or reference would stop at other accounts' blocks, and progress notices would show where.
 	for i := range accounts {
 		r.seeks = append(r.seeks, &Filter{Account: &accounts[i]})
@@ -62,7 +63,8 @@ func (f *Feed) ReadBoundNotices(binding *apikey.Binding, filter *Filter, behind 
 	return r
 }
 
-func (b *Block) boundNotices(binding *apikey.Binding, accounts []crypto.Address, filter *Filter, after int64) (items []Item) {
+func (b *Block) boundNotices(binding *apikey.Binding, holdings visible.Holdings, accounts []crypto.Address, filter *Filter,
+	after int64) (items []Item, err error) {
 	var involved places
 	for _, account := range accounts {
 		involved = append(involved, b.mentions().parties[account]...)
@@ -75,22 +77,27 @@ func (b *Block) boundNotices(binding *apikey.Binding, accounts []crypto.Address,
 		n := wire.Notice{Cursor: wire.Cursor{Height: uint64(b.Height), Index: int64(place)}}
 		if place == ownPlace {
 			n.Own = b.boundEvents(binding, filter)
-		} else if receipt := visible.Receipt(binding, b.Receipts[place]); filter.matchesEvents(receipt.Events) {
+		} else if hidden, err := visible.Hidden(binding, holdings, b.Receipts[place].Sender, b.Receipts[place].Events); err != nil {
+			return nil, err
+		} else if receipt := visible.Receipt(binding, b.Receipts[place]); !hidden && filter.matchesEvents(receipt.Events) {
 			n.Receipt = receipt
 		}
 		if n.Own != nil || n.Receipt != nil {
 			items = append(items, Item{Cursor: n.Cursor, JSON: func() ([]byte, error) { return json.Marshal(n) }})
 		}
 	}
-	return items
+	return items, nil
 }
 
 // boundEvents returns the block-level events that the key sees and that match the filter, or nil if there are none.
 func (b *Block) boundEvents(binding *apikey.Binding, filter *Filter) *wire.BlockEvents {
 	var events []wire.Event
 	for i := range b.Events {
-		if e := &b.Events[i]; visible.Event(binding, e) && filter.chooses(e, nil) {
-			events = append(events, wire.Event{Event: *e})
+		if !visible.Event(binding, &b.Events[i]) {
+			continue
+		}
+		if e := visible.Redacted(wire.Event{Event: b.Events[i]}); filter.chooses(&e.Event, nil) {
+			events = append(events, e)
 		}
 	}
 	if events == nil {

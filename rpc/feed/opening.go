@@ -92,6 +92,9 @@ func partIndex(part int) int64 { return int64(part) + wire.IndexOwnEvents }
 // events to read. numbers is empty if there is no such part.
 type partFinder func(o Opening, from int) (part int, numbers []uint32, err error)
 
+// eventFilter returns the events of a part that a reader may see.
+type eventFilter func([]wire.Event) ([]wire.Event, error)
+
 // findPart is the partFinder of an unbound reader.
 func (f *Filter) findPart(o Opening, from int) (int, []uint32, error) {
 	subject, ok := f.Subject()
@@ -107,8 +110,8 @@ func (f *Filter) findPart(o Opening, from int) (int, []uint32, error) {
 	return part, numbers[:end], nil
 }
 
-// boundParts returns the partFinder of a bound key. Its parts count only the events that the key sees, so that a
-// cursor does not reveal how many other accounts exist.
+// boundParts returns the partFinder of a bound key. Its parts count only the events that name its accounts, so that
+// a cursor does not reveal how many other accounts exist.
 func boundParts(binding *apikey.Binding) partFinder {
 	var own []uint32 // kept until the reader has passed the last part
 	return func(o Opening, from int) (_ int, numbers []uint32, err error) {
@@ -138,7 +141,10 @@ func (r *Reader) nextPart(b *Block) (items []Item, end wire.Cursor, ok bool, err
 		return nil, end, false, err
 	}
 	own := b.ownEvents()
-	if own.Events, err = b.readMatching(numbers, r.filter); err != nil {
+	if own.Events, err = b.readMatching(numbers, r.filter); err == nil && r.shown != nil {
+		own.Events, err = r.shown(own.Events)
+	}
+	if err != nil {
 		return nil, end, false, err
 	}
 	end = wire.Cursor{Index: partIndex(part)}

@@ -19,6 +19,7 @@ type Reader struct {
 	end    func(*Block) wire.Cursor // returns the cursor after a block
 	parts  partFinder               // finds the parts of a successor's block 0; nil: they are skipped
 	filter *Filter                  // selects the events of those parts
+	shown  eventFilter              // removes what a bound key must not see of them; nil: nothing
 	height ledger.Height            // the next block to read
 	after  int64                    // the index in that block after which to start
 	seen   wire.Cursor              // everything up to here has been returned

@@ -29,7 +29,7 @@ func StateFor(b *apikey.Binding, state ledger.Reader, body *ledger.Body) (ledger
 	if strains, err := strainsBanks(state, payments); strains || err != nil {
 		return nil, err
 	}
-	masked := &maskedState{solventBanks{withoutChoices{state, b}, b}, map[string][]byte{}}
+	masked := &maskedState{solventBanks{withoutChoices{withoutHiddenFreezes{state, b}, b}, b}, map[string][]byte{}}
 	for _, p := range payments { // first, because the mask of a payer replaces that of a payee
 		if b.Allows(p.To) {
 			continue

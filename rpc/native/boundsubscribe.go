@@ -11,10 +11,12 @@ import (
 
 // boundReaders declares the kinds of subscription that a bound key can start. Each function returns a reader
 // whose notices are filtered for the key. Other kinds are denied.
-var boundReaders = map[string]func(*feed.Feed, *apikey.Binding, *feed.Filter, wire.Cursor) *feed.Reader{
-	FollowReceipts: (*feed.Feed).ReadBoundNotices,
-	FollowBlocks: func(f *feed.Feed, b *apikey.Binding, _ *feed.Filter, behind wire.Cursor) *feed.Reader {
-		return f.ReadBoundBlocks(b, behind)
+var boundReaders = map[string]func(*API, *apikey.Binding, *feed.Filter, wire.Cursor) *feed.Reader{
+	FollowReceipts: func(a *API, b *apikey.Binding, filter *feed.Filter, behind wire.Cursor) *feed.Reader {
+		return a.Feed.ReadBoundNotices(b, a.Holding, filter, behind)
+	},
+	FollowBlocks: func(a *API, b *apikey.Binding, _ *feed.Filter, behind wire.Cursor) *feed.Reader {
+		return a.Feed.ReadBoundBlocks(b, behind)
 	},
 }
 
@@ -43,5 +45,5 @@ func (a *API) boundSubscribe(ctx context.Context, req *jsonrpc.Request) (any, er
 	if cursor == nil { // the default of CursorOf would reveal the number of transactions in the latest block
 		cursor = &wire.Cursor{Height: uint64(a.node.Height()), Index: wire.IndexBlockEnd}
 	}
-	return a.follow(ctx, req, kind, cursor, func(behind wire.Cursor) *feed.Reader { return read(a.Feed, b, &filter, behind) })
+	return a.follow(ctx, req, kind, cursor, func(behind wire.Cursor) *feed.Reader { return read(a, b, &filter, behind) })
 }

@@ -20,6 +20,9 @@ func (a *API) VisibleReceipt(b *apikey.Binding, r *wire.Receipt) (*wire.Receipt,
 	if r == nil {
 		return nil, nil
 	}
+	if hidden, err := visible.Hidden(b, a.Holding, r.Sender, r.Events); hidden || err != nil {
+		return nil, err
+	}
 	if !visible.Named(b, r.Sender, r.Events) {
 		if tx, _, err := a.partyTo(context.Background(), b, r.Hash); tx == nil {
 			return nil, err
@@ -46,6 +49,9 @@ func (a *API) partyTo(ctx context.Context, b *apikey.Binding, hash crypto.Hash) 
 	tx := describe(a.node.Network(), found)
 	if tx == nil || !visible.Party(b, &tx.Tx, events) {
 		return nil, nil, nil
+	}
+	if hidden, err := visible.Hidden(b, a.Holding, tx.Tx.Sender, events); hidden || err != nil {
+		return nil, nil, err
 	}
 	return tx, events, nil
 }

@@ -21,6 +21,8 @@ const (
 	HistoryBytes = 4 << 20
 	// HistoryEvents is the maximum number of block-level events in one item.
 	HistoryEvents = 1000
+	// maxHistoryPlaces is the number of positions at which a history page ends, even if all are hidden from the key.
+	maxHistoryPlaces = 10_000
 )
 
 // takeHistoryPage takes the page parameter of a history. The cursor is nil for
@@ -120,33 +122,66 @@ func (a *API) history(b *apikey.Binding, q PlaceQuery, limit int, from *historyC
 		}
 		q.To, skip = last, from.events
 	}
-	places, partly, err := retainedPlaces(q, a.node.Places)
-	if err == nil && len(places) == 0 {
+	err := a.fillHistory(page, b, q, skip)
+	if _, gone := errors.AsType[*NotKeptError](err); gone && page.items > 0 { // the next page reports it
+		page.more, err = true, nil
+	}
+	if err == nil && page.items == 0 && !page.more {
 		err = earlier
 	}
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range places {
-		if page.full() {
-			page.more = true
-			break
-		}
-		done, err := a.indexedResults(at)
-		if _, gone := errors.AsType[*NotKeptError](err); gone && page.items > 0 { // the next page reports it
-			page.more = true
-			break
-		}
-		if err == nil {
-			err = page.add(b, &q, at, done, skip)
-		}
-		if err != nil {
-			return nil, err
-		}
-		skip = 0
-	}
-	page.more = page.more || partly || earlier != nil
+	page.more = page.more || earlier != nil
 	return page.json(), nil
+}
+
+// fillHistory adds the query's positions to a page. It continues the query if some are hidden from the key, because a
+// short page or a needless cursor would reveal them.
+func (a *API) fillHistory(page *historyPage, b *apikey.Binding, q PlaceQuery, skip int) error {
+	for examined := 0; ; {
+		places, partly, err := retainedPlaces(q, a.node.Places)
+		if err != nil {
+			return err
+		}
+		for _, at := range places {
+			if err := a.addToHistory(page, b, &q, at, skip); err != nil || page.more {
+				return err
+			}
+			skip = 0
+		}
+		if len(places) < q.Limit && !partly {
+			return nil
+		}
+		last := historyCursor{place: places[len(places)-1]}
+		if examined += len(places); examined >= maxHistoryPlaces {
+			page.last, page.more = last, true
+			return nil
+		}
+		var ok bool
+		if q.To, ok = last.rest(); !ok {
+			return nil
+		}
+	}
+}
+
+// addToHistory adds the results at a position unless they are hidden. If the page is full, it sets page.more instead.
+func (a *API) addToHistory(page *historyPage, b *apikey.Binding, q *PlaceQuery, at ledger.Place, skip int) error {
+	if page.full() && b == nil { // nothing is hidden, so the results are not needed
+		page.more = true
+		return nil
+	}
+	done, err := a.indexedResults(at)
+	if err != nil {
+		return err
+	}
+	if hidden, err := a.hidden(b, done); hidden || err != nil {
+		return err
+	}
+	if page.more = page.full(); page.more {
+		return nil
+	}
+	return page.add(b, a.Holding, q, at, done, skip)
 }
 
 // retainedPlaces runs a descending query. If the query reaches pruned blocks, it returns the retained positions and
@@ -201,7 +236,7 @@ func (h *historyPage) json() jsonrpc.RawResult {
 
 // add appends the results at a position. For block-level events, skip is the offset of the first
 // event. The page must not be full.
-func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
+func (h *historyPage) add(b *apikey.Binding, holdings visible.Holdings, q *PlaceQuery, at ledger.Place, done *feed.BlockResults, skip int) error {
 	if len(done.Receipts) > 0 {
 		return h.addReceipt(b, at, done)
 	}
@@ -214,8 +249,11 @@ func (h *historyPage) add(b *apikey.Binding, q *PlaceQuery, at ledger.Place, don
 		if err != nil || len(some) == 0 {
 			return err
 		}
-		item := &wire.HistoryItem{Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time), Events: feed.WireEvents(some)}
-		if err := h.write(historyCursor{at, next}, item); err != nil || next == 0 {
+		item := &wire.HistoryItem{Height: uint64(at.Height), BlockHash: done.Hash, BlockTime: uint64(done.Time)}
+		if item.Events, err = visible.BlockEvents(b, holdings, feed.WireEvents(some)); len(item.Events) > 0 {
+			err = h.write(historyCursor{at, next}, item)
+		}
+		if err != nil || next == 0 {
 			return err
 		}
 		skip = next

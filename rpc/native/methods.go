@@ -136,7 +136,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 		}, {
 			Name: "ledger_getHolder", Handle: reading(a, takeHolder, readHolder),
 			Params: []jsonrpc.Param{jsonrpc.Required("asset", formAddress), jsonrpc.Required("account", formAddress)},
-			Bound:  jsonrpc.Check(reading(a, takeOwnHolder, readHolder)),
+			Bound:  jsonrpc.Check(jsonrpc.With1(takeOwnHolder, a.boundHolder)),
 		}, {
 			Name: "ledger_getMetadata", Handle: reading(a, (*jsonrpc.Request).Address, readMetadata),
 			Params: []jsonrpc.Param{jsonrpc.Required("asset", formAddress)},

@@ -15,7 +15,7 @@ import (
 // does not check that the key is a party.
 func Body(b *apikey.Binding, body *ledger.Body, events []wire.Event) (seen ledger.Body, partial bool) {
 	seen = *body
-	if Any(b, body.Sender) {
+	if seesAll(b, body.Sender, events) {
 		return seen, false
 	}
 	events, fewerEvents := Events(b, body.Sender, events)
@@ -66,6 +66,9 @@ func operation(b *apikey.Binding, op ledger.Operation, events []wire.Event) (see
 		}
 	case *ledger.Propose:
 		return &ledger.Propose{Actions: ledger.ActionList{}}, true
+	}
+	if control, ok := withoutReference(op); ok {
+		return control, true
 	}
 	if operations.Has(op.Kind(), operations.Shown) {
 		return op, false

@@ -10,6 +10,11 @@
 // Each event of a conversion names its payer and payee, who therefore see all three. The issuers see only the movement
 // of their reserves.
 //
+// A control is a freeze or its reversal, a clawback, a revoked approval or the closure of an account. Its reference and
+// memo can name an investigation, so it is partial, and has no reference, unless the key's account sent it or is the
+// issuer that delegated it. A bank can also freeze another bank's customer, who must not be warned. A freeze in a
+// restricted asset is therefore Hidden while the account has neither an approval nor a balance.
+//
 // A key that is not a party to a transaction must get the same answer as for a transaction that does not exist.
 //
 // Every function shows everything to an unbound key, whose binding is nil. No function modifies its arguments,
@@ -58,13 +63,23 @@ func Asset(b *apikey.Binding, a wire.Asset) wire.ShownAsset {
 }
 
 // Events returns the events that the key sees of a transaction with the given sender, and whether any were
-// removed. For block-level events, pass the zero address as the sender.
+// removed or are controls. It does not check whether they are Hidden.
 func Events(b *apikey.Binding, sender crypto.Address, events []wire.Event) (seen []wire.Event, partial bool) {
-	if Any(b, sender) {
+	if seesAll(b, sender, events) {
 		return events, false
 	}
 	seen = keep(events, func(e *wire.Event) bool { return Event(b, &e.Event) })
-	return seen, len(seen) < len(events)
+	for i := range seen {
+		if IsControl(seen[i].Type) {
+			seen[i], partial = Redacted(seen[i]), true
+		}
+	}
+	return seen, partial || len(seen) < len(events)
+}
+
+// seesAll reports whether the key sees the whole transaction, whichever accounts it names.
+func seesAll(b *apikey.Binding, sender crypto.Address, events []wire.Event) bool {
+	return Any(b, sender) || Delegator(b, events)
 }
 
 // Receipt returns the part of a receipt that the key sees. It does not check that the key is a party.
@@ -88,7 +103,7 @@ func Named(b *apikey.Binding, sender crypto.Address, events []wire.Event) bool {
 
 // Party reports whether the key may know that a transaction exists: one of its accounts must authorise the
 // transaction, or is named in an event. Pending and refused transactions have no events, so their payees are not
-// parties.
+// parties. A committed transaction must also not be Hidden.
 func Party(b *apikey.Binding, body *ledger.Body, events []wire.Event) bool {
 	return Named(b, body.Sender, events) || Any(b, body.Authorisers()...)
 }

@@ -80,6 +80,7 @@ type chain struct {
 	busyBlock, emptyBlock  ledger.Height
 
 	conversions conversions
+	clawback    *ledger.Clawback // from the customer
 
 	ownPending *ledger.Tx // the customer's transaction in the mempool
 }

@@ -94,6 +94,7 @@ func (c *chain) depositsBlocks() {
 		c.secret(&ledger.FreezeBalance{Asset: c.depositB, Account: address(merchant), Amount: c.secretAmount()}, bankB),
 		c.secret(&ledger.FreezeHolder{Asset: c.depositB, Account: address(tenant)}, bankB), // so that it cannot pay this bank
 		c.next(&ledger.ApproveHolder{Asset: c.depositB, Account: address(rival)}, "", bankB),
+		c.blockByBankB(),
 	)
 }
 

@@ -150,20 +150,18 @@ func (c *chain) controlsBlock() {
 	bond := c.bond
 	own := address(customer)
 	other := address(stranger)
-	c.block(
+	c.block(append([]*ledger.Tx{
 		c.secret(&ledger.Issue{Asset: bond, To: other, Amount: c.secretAmount(), Reference: c.secretText()}, issuer),
 		c.whole(&ledger.Issue{Asset: bond, To: own, Amount: ledger.NewAmount(2600)}, issuer),
 		c.secret(&ledger.Redeem{Asset: bond, From: other, Amount: c.secretAmount(), Reference: c.secretText()}, issuer, stranger),
 		c.secret(&ledger.Clawback{Asset: bond, From: other, To: address(issuer), Amount: c.secretAmount(), Reason: 1}, issuer),
-		c.whole(&ledger.Clawback{Asset: bond, From: own, To: address(issuer), Amount: ledger.NewAmount(2700), Reason: 1}, issuer),
 		c.secret(&ledger.FreezeBalance{Asset: bond, Account: other, Amount: c.secretAmount(), Reference: c.secretText()}, issuer),
-		c.whole(&ledger.FreezeBalance{Asset: bond, Account: own, Amount: ledger.NewAmount(2800)}, issuer),
 		c.secret(&ledger.FreezeHolder{Asset: bond, Account: address(frozen), Reference: c.secretText()}, issuer),
 		c.partial(&ledger.Propose{VotingPeriod: 3600, Actions: ledger.ActionList{
 			&ledger.FreezeAccountAction{Account: address(frozen), Reference: c.secretText()},
-			&ledger.FreezeAccountAction{Account: own}, &ledger.UnfreezeAccountAction{Account: own},
+			&ledger.FreezeAccountAction{Account: own, Reference: c.secretText()}, &ledger.UnfreezeAccountAction{Account: own},
 		}}, member),
-	)
+	}, c.ownControls()...)...)
 }
 
 // strangersAct makes changes to other accounts that the customer must not be able to detect. It empties two accounts, so
@@ -174,6 +172,7 @@ func (c *chain) strangersAct() {
 		c.secret(&ledger.FreezeBalance{Asset: c.bond, Account: address(stranger)}, issuer),
 		c.secret(&ledger.FreezeHolder{Asset: c.bond, Account: address(tenant)}, issuer), // the payer of a hold for the customer
 		c.secret(new(ledger.CreateHold(c.hold(c.secretLeg(merchant, latecomer, c.eur), day))), merchant),
+		c.blockByBankB(),
 	}
 	for _, name := range []string{stranger, employer} {
 		var legs []ledger.Leg

@@ -21,6 +21,7 @@ func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	t.Run("an issuer's key sees only the movement of its reserve", s.checkBanker)
 	t.Run("a shared transaction does not reveal the other customer's position", s.checkSharedTransaction)
 	s.staff.awaitIndex()
+	t.Run("a search does not find a case reference", s.checkCaseSearch)
 
 	s.warmCaches()
 	submitted := s.ask(slices.DeleteFunc(slices.Clone(s.all), func(c call) bool { return !s.submits(c) }))
@@ -55,6 +56,7 @@ func TestCustomerAPIKeyCannotReadOrInferDataOfOtherAccounts(t *testing.T) {
 	t.Run("notices reveal no counts or references", func(t *testing.T) { s.checkNotices(t, streamed) })
 	s.staff.awaitIndex()
 	t.Run("a long list of own legs reveals no other leg", func(t *testing.T) { s.checkNoMarkers(t, s.ask(s.calls(s.paidBy(batch)))) })
+	t.Run("another bank's freeze is not shown", s.checkBlocked)
 	t.Run("a simulation does not recognise a stranger's hold", s.checkHoldAsPayee)
 	t.Run("a simulation does not reveal that a payee's member is suspended", s.checkInactivePayee)
 	t.Run("a simulation does not reveal that a bank is frozen", s.checkFrozenBank)

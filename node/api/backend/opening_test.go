@@ -74,6 +74,14 @@ func openingState(t testing.TB, customers int) *ledger.GenesisState {
 	return &ledger.GenesisState{Network: c.Net, Changes: state}
 }
 
+// withState is a backend whose current state is still the opening state.
+type withState struct {
+	*Backend
+	state ledger.SortedState
+}
+
+func (b withState) State() (ledger.Reader, error) { return b.state, nil }
+
 func newSuccessor(t testing.TB, state *ledger.GenesisState) *successor {
 	events, err := ledger.NewOpeningEvents(state.Changes)
 	if err != nil {
@@ -88,7 +96,7 @@ func newSuccessor(t testing.TB, state *ledger.GenesisState) *successor {
 	}
 	t.Cleanup(func() { x.Close() })
 	b := &Backend{Net: state.Network, Protocol: ledger.Protocol, Genesis: &feed.BlockResults{Hash: genesisHash, Opening: opening{x}}, Index: x}
-	server, err := rpc.NewServer(b, jsonrpc.Options{})
+	server, err := rpc.NewServer(withState{b, state.Changes}, jsonrpc.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -215,11 +223,30 @@ func TestFeedSplitsGenesisEventsAcrossNotifications(t *testing.T) {
 		s.expect(name, got, c.want)
 	}
 
-	got, indexes := s.readFeed(func(at wire.Cursor) *feed.Reader { return s.Feed().ReadBoundNotices(own, &feed.Filter{}, at) })
+	got, indexes := s.readFeed(func(at wire.Cursor) *feed.Reader { return s.Feed().ReadBoundNotices(own, nil, &feed.Filter{}, at) })
 	s.expect("bound key", got, func(e *ledger.Event) bool { return visible.Event(own, e) })
 	if !slices.Equal(indexes, []int64{wire.IndexOwnEvents}) {
 		t.Errorf("a bound key's cursors depend on other accounts: %v", indexes)
 	}
+}
+
+func TestSuccessorGenesisHidesAnotherBanksFreeze(t *testing.T) {
+	state, own := openingState(t, 0), apikey.Bind(payee)
+	restricted, open := crypto.Address{1}, crypto.Address{2}
+	for asset, flags := range map[crypto.Address]ledger.AssetFlags{restricted: ledger.FlagFreezable | ledger.FlagRestricted, open: ledger.FlagFreezable} {
+		record := &ledger.Asset{Symbol: fmt.Sprint("A", asset[0]), Name: "A", Issuer: payer, Flags: flags, Status: ledger.AssetActive}
+		state.Changes = append(state.Changes, ledger.Change{Key: ledger.KeyAsset(asset), Value: ledger.EncodeAsset(record)},
+			ledger.Change{Key: ledger.KeyHolder(asset, payee), Value: ledger.EncodeHolder(&ledger.Holder{Frozen: true})})
+	}
+	slices.SortFunc(state.Changes, func(a, b ledger.Change) int { return bytes.Compare(a.Key, b.Key) })
+	s := newSuccessor(t, state)
+	want := func(e *ledger.Event) bool { return visible.Event(own, e) && e.Asset != restricted }
+	s.expect("history", call[wire.HistoryPage](s, "payee", "ledger_getHistory", fmt.Sprintf(`"%s"`, payee)).Items[0].Events, want)
+	holdings := func(asset, account crypto.Address) (visible.Holding, error) {
+		return visible.ReadHolding(ledger.SortedState(state.Changes), asset, account)
+	}
+	got, _ := s.readFeed(func(at wire.Cursor) *feed.Reader { return s.Feed().ReadBoundNotices(own, holdings, &feed.Filter{}, at) })
+	s.expect("feed", got, want)
 }
 
 func TestSuccessorGenesisYieldsTheSameEthLogsAsAnOrdinaryGenesis(t *testing.T) {

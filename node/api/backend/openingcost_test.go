@@ -82,7 +82,7 @@ func TestAccountFeedLooksUpGenesisEventsOnlyOnce(t *testing.T) {
 	s, c := newCounted(t, 2*feed.PartEvents)
 	bank := ledgertest.Address("bank")
 	want := s.where(func(e *ledger.Event) bool { parties := e.Parties(); return slices.Contains(parties[:], bank) })
-	r := s.Feed().ReadBoundNotices(apikey.Bind(bank), &feed.Filter{}, wire.Cursor{Index: wire.IndexBlockBegin})
+	r := s.Feed().ReadBoundNotices(apikey.Bind(bank), nil, &feed.Filter{}, wire.Cursor{Index: wire.IndexBlockBegin})
 	for part := range 3 {
 		if items, _, err := r.Next(t.Context()); err != nil || len(items) != 1 {
 			t.Fatalf("part %d: %d items, %v", part, len(items), err)
