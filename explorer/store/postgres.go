@@ -69,7 +69,7 @@ var (
 
 func (s *Store) openPostgres(ctx context.Context, where string) error {
 	s.d, s.name = &postgres, "at the given URL"
-	config, err := parsePostgresURL(where)
+	config, verifiesByDefault, err := parsePostgresURL(where)
 	if err != nil {
 		return err
 	}
@@ -81,6 +81,9 @@ func (s *Store) openPostgres(ctx context.Context, where string) error {
 	defaultToUTF8(config)
 	fromURL := takeSettings(config)
 	if err := checkSessions(ctx, config); err != nil {
+		if verifiesByDefault {
+			return explainUnverified(err)
+		}
 		return err
 	}
 	s.write = openPool(config, 1, commonSettings, writerSettings, fromURL)

@@ -43,6 +43,9 @@ func TestPasswordIsSentOnlyToAServerThatSSLModeAccepts(t *testing.T) {
 		{"db.example", "sslmode=verify-full", false},
 		{"localhost", "sslmode=verify-full", true},
 		{"db.example", "sslmode=require", true},
+		{"db.example", "", false},
+		{"db.example", "sslrootcert=" + root, false},
+		{"db.example", "sslmode=prefer", true},
 	} {
 		address, given := suspicious(t, &tls.Config{Certificates: []tls.Certificate{certificate}})
 		_, port, _ := net.SplitHostPort(address)
@@ -58,7 +61,7 @@ func TestPasswordIsSentOnlyToAServerThatSSLModeAccepts(t *testing.T) {
 
 // connectOnLoopback tries to connect to a URL, whose host is taken to be this machine.
 func connectOnLoopback(t *testing.T, url string) {
-	config, err := parsePostgresURL(url)
+	config, _, err := parsePostgresURL(url)
 	if err != nil {
 		t.Fatal(err)
 	}
