@@ -11,7 +11,7 @@ import (
 
 const (
 	originForm = `"scheme://host" in lower case, with ":port" unless it is the scheme's default, or "*"`
-	proxyForm  = `an IP network such as "10.1.2.0/24" or "fd00::/8", or an IP address`
+	proxyForm  = `an IP address, or a network such as "10.1.2.0/28" or "fd00:1::/120"`
 	maxOrigins = 1000
 	maxProxies = 100
 	maxRate    = 1_000_000 // calls per second

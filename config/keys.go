@@ -62,7 +62,7 @@ func (c *Config) settings() []setting {
 			"40 lower-case hexadecimal digits", &c.Signer.ID, optional(nodeID.MatchString)),
 
 		text("rpc.listen", "127.0.0.1:8545",
-			"The address to listen on for JSON-RPC. Unless it is a loopback address, the server stays closed\nwithout rpc.keys_file or rpc.public.",
+			"The address to listen on for JSON-RPC. Unless it is a loopback address, the server stays closed\nwithout rpc.keys_file or rpc.public. Keys also need rpc.tls_cert or rpc.trusted_proxies.",
 			listenForm,
 			&c.RPC.Listen, goodListen),
 		whole("rpc.max_body_bytes", 5<<20, "The maximum size of a request body or WebSocket message.", "bytes",
@@ -100,8 +100,8 @@ func (c *Config) settings() []setting {
 			&c.RPC.Rate, 0, maxRate)),
 		live(whole("rpc.burst", 0, "The maximum burst of calls from one IP address. 0 means the same as rpc.rate.", "",
 			&c.RPC.Burst, 0, maxRate)),
-		live(list("rpc.trusted_proxies", "The networks of your reverse proxies. The node reads the client's address from\n"+
-			"X-Forwarded-For only on connections from these networks.", proxyForm, &c.RPC.TrustedProxies, maxProxies, proxyKey)),
+		live(list("rpc.trusted_proxies", "The addresses of your TLS proxies, for JSON-RPC and the explorer. List nothing else, because the\n"+
+			"node reads the client's address from X-Forwarded-For on connections from these addresses.", proxyForm, &c.RPC.TrustedProxies, maxProxies, proxyKey)),
 
 		file("webhooks.file", "The file that defines the webhooks (see docs/payments/webhooks.md). If empty, webhooks are disabled.\n"+
 			"The path is absolute or relative to the home directory.", &c.Webhooks.File),
@@ -109,7 +109,8 @@ func (c *Config) settings() []setting {
 		boolean("metrics.pprof", "Whether to serve Go's profiler at /debug/pprof/. The profiler has no authentication and can\n"+
 			"slow the node, so enable it only if untrusted clients cannot reach metrics.listen.", &c.Metrics.Pprof),
 		listener("explorer.listen", "", "The address to listen on. If empty, the explorer and its indexing are disabled.\n"+
-			"Unless it is a loopback address, the server stays closed without API keys or explorer.public.", &c.Explorer.Listen),
+			"Unless it is a loopback address, the server stays closed without API keys or explorer.public.\n"+
+			"Keys also need rpc.trusted_proxies.", &c.Explorer.Listen),
 		database("explorer.database", "The explorer's database: an SQLite file (absolute or relative to the home directory) or a\n"+
 			"postgres:// URL. The password can be in PGPASSWORD or ~/.pgpass instead of the URL.\n"+
 			"If empty, the explorer uses data/explorer.db.", &c.Explorer.Database),

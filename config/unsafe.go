@@ -55,6 +55,7 @@ func (u UnsafeSetting) Error() string {
 func (c Config) UnsafeSettings(home string) []UnsafeSetting {
 	return slices.Concat(
 		c.openServers(),
+		c.PlaintextKeys(),
 		c.openCometServers(),
 		c.cometDurationsWithoutUnit(),
 		c.ambiguousKeep(),
@@ -70,12 +71,12 @@ func (c Config) Closed(home string, s Service) bool {
 // openServers finds the servers that would show the ledger to other machines without API keys.
 func (c Config) openServers() (found []UnsafeSetting) {
 	for _, s := range []struct {
-		section, listen, keysFile string
-		public                    bool
-		service                   Service
+		section, listen, keysFile, tls string
+		public                         bool
+		service                        Service
 	}{
-		{"rpc", c.RPC.Listen, c.RPC.KeysFile, c.RPC.Public, ServiceRPC},
-		{"explorer", c.Explorer.Listen, c.ExplorerKeysFile(), c.Explorer.Public, ServiceExplorerServer},
+		{"rpc", c.RPC.Listen, c.RPC.KeysFile, "a TLS certificate", c.RPC.Public, ServiceRPC},
+		{"explorer", c.Explorer.Listen, c.ExplorerKeysFile(), "a TLS proxy", c.Explorer.Public, ServiceExplorerServer},
 	} {
 		if s.listen == "" || IsLoopback(s.listen) || s.keysFile != "" || s.public {
 			continue
@@ -83,8 +84,33 @@ func (c Config) openServers() (found []UnsafeSetting) {
 		found = append(found, UnsafeSetting{
 			Key: s.section + ".listen", Closes: s.service,
 			Problem: fmt.Sprintf("= %q would show the whole ledger to other machines without an API key", s.listen),
-			Remedy: fmt.Sprintf("set %[1]s.keys_file, listen on 127.0.0.1, or set %[1]s.public = true if everyone who can "+
-				"reach the address may read the ledger", s.section),
+			Remedy: fmt.Sprintf("set %[1]s.keys_file and use %[2]s, listen on 127.0.0.1, or set %[1]s.public = true if everyone who can "+
+				"reach the address may read the ledger", s.section, s.tls),
+		})
+	}
+	return found
+}
+
+// PlaintextKeys finds the servers that would exchange API keys and balances with other machines in the clear. A trusted
+// proxy is taken to provide TLS. The remedies name no range, because a trusted address can forge any client's address.
+func (c Config) PlaintextKeys() (found []UnsafeSetting) {
+	if len(c.RPC.TrustedProxies) > 0 {
+		return nil
+	}
+	const (
+		problem  = "= %q would exchange API keys and balances with other machines without TLS"
+		remedies = "listen on 127.0.0.1, or put a TLS proxy in front and list only its addresses in rpc.trusted_proxies"
+	)
+	if c.RPC.KeysFile != "" && c.RPC.TLSCert == "" && !IsLoopback(c.RPC.Listen) {
+		found = append(found, UnsafeSetting{
+			Key: "rpc.listen", Closes: ServiceRPC,
+			Problem: fmt.Sprintf(problem, c.RPC.Listen), Remedy: "set rpc.tls_cert and rpc.tls_key, " + remedies,
+		})
+	}
+	if c.ExplorerKeysFile() != "" && c.Explorer.Listen != "" && !IsLoopback(c.Explorer.Listen) {
+		found = append(found, UnsafeSetting{
+			Key: "explorer.listen", Closes: ServiceExplorerServer,
+			Problem: fmt.Sprintf(problem, c.Explorer.Listen), Remedy: remedies,
 		})
 	}
 	return found

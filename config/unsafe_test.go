@@ -9,6 +9,8 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 	clearEnvironment(t)
 	type closed = map[string]Service
 	const rpc, explorer = "rpc.listen = '0.0.0.0:1'\n", "explorer.listen = 'node.example:2'\n"
+	const keys, proxy = "rpc.keys_file = 'k'\n", "rpc.trusted_proxies = ['192.0.2.1']\n"
+	const tls = "rpc.tls_cert = 'c'\nrpc.tls_key = 'k'\n"
 	for text, want := range map[string]closed{
 		"# defaults": nil,
 		"rpc.listen = '[::1]:1'\nexplorer.listen = 'localhost:2'": nil,
@@ -16,8 +18,15 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 		rpc + explorer:                              {"rpc.listen": ServiceRPC, "explorer.listen": ServiceExplorerServer},
 		rpc + explorer + "rpc.public = true":        {"explorer.listen": ServiceExplorerServer},
 		rpc + explorer + "explorer.public = true":   {"rpc.listen": ServiceRPC},
-		rpc + explorer + "explorer.keys_file = 'k'": {"rpc.listen": ServiceRPC},
-		rpc + explorer + "rpc.keys_file = 'k'":      nil,
+		rpc + explorer + "explorer.keys_file = 'k'": {"rpc.listen": ServiceRPC, "explorer.listen": ServiceExplorerServer},
+		rpc + explorer + proxy:                      {"rpc.listen": ServiceRPC, "explorer.listen": ServiceExplorerServer},
+
+		keys + "explorer.listen = 'localhost:2'":               nil,
+		keys + rpc + explorer:                                  {"rpc.listen": ServiceRPC, "explorer.listen": ServiceExplorerServer},
+		keys + rpc + "rpc.public = true":                       {"rpc.listen": ServiceRPC},
+		keys + rpc + explorer + proxy:                          nil,
+		keys + rpc + explorer + tls:                            {"explorer.listen": ServiceExplorerServer},
+		keys + rpc + explorer + tls + "explorer.public = true": nil,
 
 		"comet.rpc.laddr = 'tcp://127.0.0.1:3, unix:///run/comet'":                                nil,
 		"comet.rpc.laddr = 'tcp://127.0.0.1:3, tcp://:4'\nrpc = {keys_file = 'k', public = true}": {"comet.rpc.laddr": ServiceCometRPC},

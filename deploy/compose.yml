@@ -20,6 +20,8 @@ x-member: &member
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   # JSON-RPC needs no API keys, because its ports are published only on the host's loopback address.
+  # With keys, it also needs TALLY_RPC_TLS_CERT and TALLY_RPC_TLS_KEY, or a TLS proxy's container with a fixed
+  # ipv4_address in TALLY_RPC_TRUSTED_PROXIES. List that address alone, never the Compose network.
   environment: {TALLY_RPC_LISTEN: "0.0.0.0:8545", TALLY_RPC_PUBLIC: "true"}
 
 services:

@@ -57,6 +57,27 @@ func TestValidatorWithOpenServersVotesAndClosesOnlyThem(t *testing.T) {
 	}
 }
 
+func TestValidatorWithKeysOverPlainHTTPVotesAndReloads(t *testing.T) {
+	net, log := newTestnet(t, 1), &logText{}
+	net.log = slog.New(slog.NewTextHandler(log, nil))
+	put(t, string(net.files.Home(0)), "keys.toml", nil, 0o600)
+	c := net.configuration(0)
+	c.RPC.KeysFile, c.RPC.Listen, c.Explorer.Listen = "keys.toml", "192.0.2.1:0", "192.0.2.1:0" // a node that opens them fails to start
+	net.o.Configure = func(_ int, settings *config.Config) { *settings = c }
+	n := net.start(0)
+	net.ready(0)
+	net.commit(0, 0)
+	net.exports(0, "tallystick_node_unsafe_settings 2")
+	noErrors(t, n.api.Reload(c)) // the operator can still change peers
+	c.RPC.TrustedProxies = []string{"192.0.2.2"}
+	noErrors(t, n.api.Reload(c))
+	for _, want := range []string{"without TLS", "JSON-RPC stays closed until you restart", "web server stays closed until you restart"} {
+		if !strings.Contains(log.String(), want) {
+			t.Errorf("the log lacks %q:\n%s", want, log)
+		}
+	}
+}
+
 func TestValidatorWithPathsThatAreNotLocalVotesAndKeepsItsData(t *testing.T) {
 	const bucket, keywords = "s3://bank:geheim@bucket/x", "host=db password=geheim"
 	net, log := newTestnet(t, 1), &logText{}

@@ -45,10 +45,14 @@ func newApprovalsServe() *cobra.Command {
 	}
 	f, s := addNodeFlags(c), &approvals.Service{}
 	accounts := c.Flags().StringSlice("account", nil, "comma-separated `ADDRESSES` of your organisation's accounts; include the admin account to vote")
-	listen := c.Flags().String("listen", approvalsAddress, "serve the pages on `ADDRESS` (host:port); any host but loopback needs --keys-file and a TLS proxy")
+	listen := c.Flags().String("listen", approvalsAddress, "serve the pages on `ADDRESS` (host:port); any host but loopback needs --keys-file and --trusted-proxies")
 	c.Flags().StringVar(&s.Dir, "dir", "approvals", "store the drafts in `DIR`")
 	c.Flags().StringVar(&s.AddressBook, "address-book", "", "CSV `FILE` (address, name) of the payees, which also names your accounts and keys")
 	c.Flags().StringVar(&s.KeysFile, "keys-file", "", "require one of the API keys in this `FILE`; clerks need the scopes read and submit, and approvers read")
+	noKeys := c.Flags().Bool("no-keys", false, "show the drafts and balances to every user of this machine; "+
+		"without --keys-file, needed if the node needs an API key")
+	var proxies []string
+	addProxiesFlag(c, &proxies)
 	c.Flags().StringVar(&s.Explorer, "explorer", "", "link to the explorer at this `URL`")
 	c.Flags().StringVar(&s.WalletRPC, "wallet-rpc", "", "offer to add the network to a wallet that lacks it, with this node `URL`, which every user can read")
 	durationVar(c, &s.ValidFor, "valid-for", 24*time.Hour, "time until a reserved nonce or, by default, a new draft expires")
@@ -56,6 +60,13 @@ func newApprovalsServe() *cobra.Command {
 		s.Log, s.Explorer = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil)), strings.TrimRight(s.Explorer, "/")
 		if err := checkApprovalsFlags(s, *accounts); err != nil {
 			return exitError(exitUsage, err, "")
+		}
+		var err error
+		if s.TrustedProxies, err = parseNetworks("--trusted-proxies", proxies); err != nil {
+			return err
+		}
+		if err := checkApprovalsKeys(s, f, *listen, *noKeys); err != nil {
+			return err
 		}
 		listener, err := listenOnFlag("--listen", *listen)
 		if err != nil {
@@ -99,6 +110,25 @@ func checkApprovalsFlags(s *approvals.Service, accounts []string) (err error) {
 		_, err = apikey.Load(s.KeysFile, s.Log)
 	}
 	return err
+}
+
+// checkApprovalsKeys refuses to expose the users' keys, or to show without a key what the node shows only with one.
+func checkApprovalsKeys(s *approvals.Service, node *nodeFlags, listen string, noKeys bool) error {
+	if s.KeysFile != "" {
+		if noKeys { // left in a service definition, the flag would open the service when the key file setting is lost
+			return exitError(exitUsage, errors.New("--no-keys conflicts with --keys-file"), "remove one of them")
+		}
+		return checkPlaintextKeys(listen, s.TrustedProxies)
+	}
+	options, err := node.access.options()
+	if err != nil {
+		return err
+	}
+	if usesAPIKey(options, node.urls) && !noKeys {
+		return exitError(exitUsage, errors.New("the service reads its node with an API key, but would show drafts and balances without one"),
+			"pass --keys-file, or --no-keys if every user of this machine may see them")
+	}
+	return nil
 }
 
 // approvalsCommand makes c post to a running service. prepare converts the command's argument to the path and the body.

@@ -16,6 +16,7 @@ import (
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node"
 	"github.com/tallystick/tallystick/node/api"
+	"github.com/tallystick/tallystick/node/api/explorerhost"
 	"github.com/tallystick/tallystick/node/setup/genesis"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/archiver"
@@ -58,7 +59,9 @@ func newConfigCheck() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's configuration without starting the node",
 		Long: "Check the settings of the node in --home, the files that they name, and its keys and genesis document if they exist. The check also fails for each unsafe setting, " +
-			"with which the node would start but close the affected service, and for each webhook that has neither a cursor nor `from`. Run it with the node's TALLY_ variables.\n\n" +
+			"with which the node would start but close the affected service, and for each webhook that has neither a cursor nor `from`. " +
+			"If the explorer's PostgreSQL server is on another host and no sslmode is set, the check connects to it to verify its certificate. " +
+			"Run it with the node's TALLY_ and PG variables.\n\n" +
 			"If --home belongs to a remote signer, check its settings, and the encoding of its keys, last-sign state and PIN file.",
 		Example: "  tally config check --home /srv/tally",
 	}
@@ -75,6 +78,7 @@ func newConfigCheck() *cobra.Command {
 		}
 		log := node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
 		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkHomeFiles(settings, dir), checkWebhookStarts(settings, dir)}
+		problems = append(problems, explorerhost.CheckDatabaseTLS(c.Context(), settings.Explorer, log))
 		for _, unsafe := range settings.UnsafeSettings(*home) {
 			problems = append(problems, unsafe)
 		}

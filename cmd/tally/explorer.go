@@ -10,8 +10,6 @@ import (
 	"net/netip"
 	"os"
 	"os/signal"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -92,7 +90,7 @@ type siteFlags struct {
 
 func addSiteFlags(c *cobra.Command) *siteFlags {
 	f := &siteFlags{}
-	c.Flags().StringSliceVar(&f.proxies, "trusted-proxies", nil, "`NETWORKS` (CIDR) of the proxies whose X-Forwarded-For header is trusted")
+	addProxiesFlag(c, &f.proxies)
 	c.Flags().StringSliceVar(&f.origins, "allowed-origins", nil, "the web `ORIGINS` whose scripts may read the API (CORS), such as https://app.example, or * for all")
 	c.Flags().StringVar(&f.basePath, "base-path", "", "the `PATH` under which a reverse proxy publishes the explorer, such as /ledger")
 	c.Flags().StringVar(&f.keysFile, "keys-file", "",
@@ -148,7 +146,7 @@ func parseNetworks(flag string, texts []string) (networks []netip.Prefix, err er
 		network, ok := config.ParseNetwork(text)
 		if !ok {
 			return nil, exitError(exitUsage, fmt.Errorf("%s: %q is not an IP address or network", flag, text),
-				"use an address such as 10.0.0.1, or a network such as 10.0.0.0/8")
+				"use an address such as 10.0.0.1, or a network such as 10.1.2.0/28")
 		}
 		networks = append(networks, network)
 	}
@@ -273,32 +271,30 @@ func listenOnFlag(flag, address string) (net.Listener, error) {
 	return listener, nil
 }
 
-// checkKeys validates --keys-file, and warns if the explorer would expose its users' keys. source
+// checkKeys validates --keys-file, and refuses to expose its users' keys. source
 // and urls say how the explorer reaches its nodes.
 func (s explorerService) checkKeys(source client.Options, urls []string) error {
-	log := s.index.Logger
 	if s.server.KeysFile == "" {
 		return s.checkKeyless(source, urls)
 	}
 	if s.noKeys { // left in a service definition, the flag would open the explorer when the key file setting is lost
 		return exitError(exitUsage, errors.New("--no-keys conflicts with --keys-file and $TALLY_EXPLORER_KEYS_FILE"), "remove one of them")
 	}
-	if _, err := apikey.Load(s.server.KeysFile, log); err != nil {
+	if _, err := apikey.Load(s.server.KeysFile, s.index.Logger); err != nil {
 		return exitError(exitUsage, fmt.Errorf("--keys-file: %w", err), "correct the file, or create it with `tally apikey new --file`")
 	}
-	if s.listen != "" {
-		explorerhost.WarnOfPlaintextKeys(s.listen, len(s.server.TrustedProxies()) > 0, "--trusted-proxies", log)
+	if s.listen == "" {
+		return nil
 	}
-	return nil
+	return checkPlaintextKeys(s.listen, s.server.TrustedProxies())
 }
 
 // checkKeyless refuses to serve the ledger without keys to more clients than the operator may expect.
 func (s explorerService) checkKeyless(source client.Options, urls []string) error {
 	const hint = "pass --keys-file, or --no-keys if everyone who can reach the explorer may read the ledger"
-	keyInURL := slices.ContainsFunc(urls, func(url string) bool { return strings.Contains(url, "/key/") })
 	switch {
 	case s.listen == "" || s.noKeys:
-	case source.APIKey != "" || keyInURL:
+	case usesAPIKey(source, urls):
 		return exitError(exitUsage, errors.New("the explorer reads its nodes with an API key, but would show the whole ledger without one"), hint)
 	case !config.IsLoopback(s.listen):
 		return exitError(exitUsage, fmt.Errorf("--listen %s would show the whole ledger to other machines without an API key", s.listen), hint)

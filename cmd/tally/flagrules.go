@@ -7,10 +7,10 @@ import "github.com/tallystick/tallystick/cmd/internal/strictflags"
 var flagRules = strictflags.Rules{
 	AllowEmpty: []string{
 		// For free text and lists, an empty value means no text or no items.
-		"* --memo", "* --reference", "* --also-sign", "* --accept",
+		"* --memo", "* --reference", "* --also-sign", "* --accept", "* --trusted-proxies",
 		"asset create --flags", "asset metadata --uri", "asset metadata --hash",
 		"audit --snapshot", "bench --registrar", "devnet --allow-origin",
-		"explorer --listen", "explorer --trusted-proxies", "explorer --archive", "explorer --allowed-origins",
+		"explorer --listen", "explorer --archive", "explorer --allowed-origins",
 		"init --*-listen", "init --signer-*", "member card --network-id", "signer start --network",
 
 		// For these flags, an empty value selects a harmless default.

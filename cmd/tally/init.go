@@ -56,7 +56,7 @@ func newInit() *cobra.Command {
 	c.Flags().StringVar(&f.address, "address", "", "the `HOST:PORT` at which peers reach the node; the node listens on that port")
 	c.Flags().StringVar(&f.rpcListen, "rpc-listen", config.Default().RPC.Listen, "the `HOST:PORT` on which to serve JSON-RPC")
 	c.Flags().BoolVar(&f.rpcPublic, "rpc-public", false, "let everyone who can reach --rpc-listen read the ledger; "+
-		"otherwise an address other than loopback needs rpc.keys_file")
+		"otherwise an address other than loopback needs rpc.keys_file and TLS")
 	c.Flags().StringVar(&f.metrics, "metrics-listen", config.Default().Metrics.Listen, "the `HOST:PORT` on which to serve metrics and health checks")
 	c.Flags().StringVar(&f.keys.passphraseFile, "passphrase-file", "",
 		"a `FILE` whose first line is the admin key's passphrase; if omitted, use $"+passphraseVariable+" or prompt")

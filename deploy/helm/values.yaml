@@ -29,6 +29,8 @@ binary: tally
 
 # The name of an optional Secret in the tallystick namespace. Its files are mounted at /data/secrets,
 # for settings such as tls_cert and keys_file. After changing it, run kubectl rollout restart.
+# With keys_file, a server on 0.0.0.0 stays closed without tls_cert (JSON-RPC only) or the addresses
+# of a TLS ingress in rpc.trusted_proxies. List only that ingress, never the pod network.
 secrets: ""
 
 # For a successor network: a volume that contains predecessor.state, such as

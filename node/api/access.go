@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net/netip"
 	"time"
 
 	"github.com/tallystick/tallystick/config"
@@ -63,15 +62,4 @@ func KeysWithDefaults(c config.RPC, home nodehome.Dir) (count int, names []strin
 		}
 	}
 	return len(names), truncate(names)
-}
-
-// warnOfPlaintextKeys warns if API keys would cross the network without TLS.
-func warnOfPlaintextKeys(c config.RPC, log *slog.Logger) {
-	address, err := netip.ParseAddrPort(c.Listen)
-	local := err == nil && address.Addr().IsLoopback()
-	if c.KeysFile != "" && c.TLSCert == "" && !local {
-		log.Warn("API keys are sent unencrypted: set rpc.tls_cert and rpc.tls_key, "+
-			"unless a TLS proxy or a private network protects them",
-			"rpc.listen", c.Listen)
-	}
 }

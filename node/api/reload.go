@@ -80,6 +80,9 @@ func (s *Server) Reload(c config.Config) error {
 	if s.access.KeysRequired && !access.KeysRequired {
 		return fmt.Errorf("rpc.keys_file is not set, and a reload never turns API keys off: %s", keys.advice())
 	}
+	if err := s.checkOpenServers(c); err != nil {
+		return err
+	}
 	// Nothing below can fail.
 	keys.Remember(s.o.Log)
 	access.LocalPages = s.o.LocalPages
@@ -92,7 +95,6 @@ func (s *Server) Reload(c config.Config) error {
 	}
 	s.RPC.SetAccess(access)
 	s.o.SetPeers(c.P2P.Peers)
-	warnOfPlaintextKeys(c.RPC, s.o.Log)
 	s.announceReload(c)
 	s.reportReloadedUnsafeSettings(c)
 	s.logChanges(c, access, hadTLS != hasTLS)

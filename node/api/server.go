@@ -76,7 +76,6 @@ func New(o Options) (*Server, error) {
 	s := &Server{o: o, current: o.Config, access: access, reloaded: make(chan config.Config, 1)}
 	s.reportUnsafeSettings()
 	s.certificate.Store(certificate)
-	warnOfPlaintextKeys(o.Config.RPC, o.Log)
 	if count, names := KeysWithDefaults(o.Config.RPC, o.Home); count > 0 {
 		o.Log.Info("some bound API keys have a customer's default operations or limits; see docs/reference/bound-keys.md#defaults",
 			"count", count, "keys", names)

@@ -3,6 +3,8 @@ package api
 import (
 	"log/slog"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/internal/testca"
+	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
@@ -57,6 +61,60 @@ func TestServeReportsAClosedListener(t *testing.T) {
 		e.listener.Close()
 		if err := <-failures; !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestReloadNeverMakesAnOpenServerExchangeKeysInTheClear(t *testing.T) {
+	home := t.TempDir()
+	if err := os.WriteFile(filepath.Join(home, "keys.toml"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const remote = "192.0.2.1:8545" // no port is opened
+	type edit = func(*config.Config)
+	public := func(c *config.Config) { c.RPC.Listen, c.RPC.Public = remote, true }
+	keys := func(c *config.Config) { c.RPC.KeysFile = "keys.toml" }
+	proxy := func(c *config.Config) { c.RPC.TrustedProxies = []string{"192.0.2.2"} }
+	noProxy := func(c *config.Config) { c.RPC.TrustedProxies = nil }
+	loopback := func(c *config.Config) { c.RPC.Listen = "127.0.0.1:8545" }
+	explorer := func(c *config.Config) { c.Explorer.Listen = "192.0.2.1:8080" }
+	badDatabase := func(c *config.Config) { c.Explorer.Database = "host=db" }
+	certificate := func(c *config.Config) {
+		testca.New(t).Install("node", filepath.Join(home, "cert.pem"), filepath.Join(home, "key.pem"))
+		c.RPC.TLSCert, c.RPC.TLSKey = "cert.pem", "key.pem"
+	}
+	for name, tc := range map[string]struct {
+		start, reload []edit
+		rejected      string // the setting that the error names
+	}{
+		"keys":                       {[]edit{public}, []edit{keys}, "rpc.listen"},
+		"keys and first certificate": {[]edit{public}, []edit{keys, certificate}, "rpc.listen"},
+		"keys and another address":   {[]edit{public}, []edit{keys, loopback}, "rpc.listen"},
+		"proxy removed":              {[]edit{public, keys, proxy}, []edit{noProxy}, "rpc.listen"},
+		"explorer's proxy removed":   {[]edit{explorer, keys, proxy}, []edit{noProxy}, "explorer.listen"},
+		"keys and proxy":             {[]edit{public}, []edit{keys, proxy}, ""},
+		"keys under TLS":             {[]edit{public, certificate}, []edit{keys}, ""},
+		"address for the next start": {[]edit{keys}, []edit{public, explorer}, ""},
+		"closed at the start":        {[]edit{public, explorer, keys}, nil, ""},
+		"closed by another setting":  {[]edit{explorer, keys, proxy, badDatabase}, []edit{noProxy}, ""},
+	} {
+		c := config.Default()
+		for _, change := range tc.start {
+			change(&c)
+		}
+		s, err := New(Options{Config: c, Home: nodehome.Dir(home), Registry: prometheus.NewRegistry(), Log: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, change := range tc.reload {
+			change(&c)
+		}
+		if tc.rejected == "" {
+			if err := s.checkOpenServers(c); err != nil { // the rest of a reload needs a backend
+				t.Errorf("%s: %v", name, err)
+			}
+		} else if err := s.Reload(c); err == nil || !strings.HasPrefix(err.Error(), tc.rejected+" = ") {
+			t.Errorf("%s: got %v, want an error about %s", name, err, tc.rejected)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"log/slog"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,6 +18,22 @@ func (s *Server) reportUnsafeSettings() {
 	})
 	count.Set(float64(len(settings)))
 	s.o.Registry.MustRegister(count)
+}
+
+// checkOpenServers rejects a reload after which an open server would exchange API keys in the clear, because a reload
+// cannot close the server.
+func (s *Server) checkOpenServers(c config.Config) error {
+	started, home := s.o.Config, string(s.o.Home)
+	c.RPC.Listen, c.RPC.TLSCert, c.Explorer.Listen = started.RPC.Listen, started.RPC.TLSCert, started.Explorer.Listen // these need a restart
+	if started.Closed(home, config.ServiceExplorer) {
+		c.Explorer.Listen = ""
+	}
+	for _, u := range c.PlaintextKeys() {
+		if !started.Closed(home, u.Closes) {
+			return fmt.Errorf("%s %s: %s; a new address or a first certificate needs a restart", u.Key, u.Problem, u.Remedy)
+		}
+	}
+	return nil
 }
 
 // reportReloadedUnsafeSettings explains that a reload neither opens nor closes a service.

@@ -37,11 +37,8 @@ const (
 // Run locks and reads the directory, calls ready, and then serves the pages and sends drafts until ctx ends. It returns
 // an error if it cannot start, or if the listener or a write to the directory fails.
 func (s *Service) Run(parent context.Context, listener net.Listener, ready func()) error {
-	if !isLoopback(listener.Addr().String()) {
-		if s.KeysFile == "" {
-			return fmt.Errorf("%s is not a loopback address, so the service needs --keys-file", listener.Addr())
-		}
-		s.Log.Warn("approvals: API keys and pages are sent unencrypted, so publish the service only through a TLS proxy")
+	if s.KeysFile == "" && !isLoopback(listener.Addr().String()) {
+		return fmt.Errorf("%s is not a loopback address, so the service needs --keys-file and --trusted-proxies", listener.Addr())
 	}
 	if err := atomicfile.MkdirAll(s.Dir, 0o700); err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -43,6 +44,8 @@ type Service struct {
 	WalletRPC   string           // the node URL with which wallets add the network; optional
 	ValidFor    time.Duration    // the default lifetime of built drafts, and that of reserved nonces
 	Log         *slog.Logger
+
+	TrustedProxies []netip.Prefix // the TLS proxies in front of the service, whose X-Forwarded-For header is trusted
 
 	store       *store
 	clockOffset time.Duration // lets tests age a request to send

@@ -1,23 +1,27 @@
 package explorerhost
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/tallystick/tallystick/config"
+	explorerstore "github.com/tallystick/tallystick/explorer/store"
+	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/api"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
 // CheckFiles returns an error if the explorer is enabled and its key file is missing or invalid. It logs a lost
-// key file setting, and warns if keys would be sent unencrypted.
+// key file setting.
 func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
 	api.ReportLostExplorerKeys(c, home, log)
 	if c.Explorer.Listen == "" || c.ExplorerKeysFile() == "" {
 		return nil
 	}
-	WarnOfPlaintextKeys(c.Explorer.Listen, len(c.RPC.TrustedProxies) > 0, "rpc.trusted_proxies", log)
 	path := config.In(string(home), c.ExplorerKeysFile())
 	if path == config.In(string(home), c.RPC.KeysFile) {
 		return nil // package api checks the file
@@ -28,11 +32,26 @@ func CheckFiles(c config.Config, home nodehome.Dir, log *slog.Logger) error {
 	return nil
 }
 
-// WarnOfPlaintextKeys warns if keys would cross the network to an explorer that has no proxy to provide TLS.
-// proxySetting names the setting or flag that lists the proxies.
-func WarnOfPlaintextKeys(listen string, hasProxy bool, proxySetting string, log *slog.Logger) {
-	if !hasProxy && !config.IsLoopback(listen) {
-		log.Warn("the explorer's API keys and session cookies are sent unencrypted: publish the explorer through a TLS proxy, "+
-			"and list the proxy in "+proxySetting, "listen", listen)
+// checkDatabaseTimeout limits how long an unreachable database delays CheckDatabaseTLS.
+const checkDatabaseTimeout = 5 * time.Second
+
+// CheckDatabaseTLS returns an error if the explorer's PostgreSQL server fails the default checks of TLS. The node
+// starts despite that error. Any other failure to connect is only logged, because an outage is not a wrong setting.
+func CheckDatabaseTLS(ctx context.Context, c config.Explorer, log *slog.Logger) error {
+	if c.Listen == "" || !config.IsPostgresURL(c.Database) {
+		return nil
 	}
+	if config.CheckDatabase("", c.Database) != nil {
+		return nil // it is an unsafe setting, and a connection error could show the password
+	}
+	ctx, cancel := awake.WithTimeout(ctx, checkDatabaseTimeout)
+	defer cancel()
+	err := explorerstore.CheckDefaultTLS(ctx, c.Database)
+	if errors.Is(err, explorerstore.ErrUnverifiedServer) {
+		return fmt.Errorf("explorer.database is unusable, so the node starts without the explorer: %w", err)
+	}
+	if err != nil {
+		log.Warn("cannot check whether the server of explorer.database has TLS with a trusted certificate", "err", err)
+	}
+	return nil
 }

@@ -25,30 +25,26 @@ func TestCheckFilesValidatesExplorerKeySettings(t *testing.T) {
 	const local, public = "127.0.0.1:8080", "0.0.0.0:8080"
 	for name, tc := range map[string]struct {
 		listen, keys, rpcKeys string
-		proxies               []string
-		problem, warning      string
+		problem               string
 	}{
-		"no keys":               {listen: public},
-		"disabled":              {keys: "missing.toml", rpcKeys: "keys.toml"},
-		"shared file":           {listen: local, keys: "keys.toml", rpcKeys: "keys.toml"},
-		"keys only for RPC":     {listen: public, rpcKeys: "keys.toml", warning: "unencrypted"},
-		"missing file":          {listen: local, keys: "missing.toml", problem: "explorer.keys_file: "},
-		"invalid file":          {listen: local, keys: "invalid.toml", rpcKeys: "keys.toml", problem: "key 1"},
-		"public without proxy":  {listen: public, keys: "keys.toml", warning: "unencrypted"},
-		"public behind a proxy": {listen: public, keys: "keys.toml", proxies: []string{"10.0.0.1"}},
+		"no keys":           {listen: public},
+		"disabled":          {keys: "missing.toml", rpcKeys: "keys.toml"},
+		"shared file":       {listen: local, keys: "keys.toml", rpcKeys: "keys.toml"},
+		"keys only for RPC": {listen: public, rpcKeys: "keys.toml"},
+		"missing file":      {listen: local, keys: "missing.toml", problem: "explorer.keys_file: "},
+		"invalid file":      {listen: local, keys: "invalid.toml", rpcKeys: "keys.toml", problem: "key 1"},
 	} {
 		c := config.Default()
 		c.Explorer.Listen = tc.listen
 		c.Explorer.KeysFile = tc.keys
 		c.RPC.KeysFile = tc.rpcKeys
-		c.RPC.TrustedProxies = tc.proxies
 		var log strings.Builder
 		err := CheckFiles(c, nodehome.Dir(home), slog.New(slog.NewTextHandler(&log, nil)))
 		if (err == nil) != (tc.problem == "") || err != nil && !strings.Contains(err.Error(), tc.problem) {
 			t.Errorf("%s: got the error %v, want %q", name, err, tc.problem)
 		}
-		if (log.Len() == 0) != (tc.warning == "") || !strings.Contains(log.String(), tc.warning) {
-			t.Errorf("%s: got the log %q, want %q", name, &log, tc.warning)
+		if log.Len() > 0 {
+			t.Errorf("%s: got the log %q", name, &log)
 		}
 	}
 }
