@@ -116,8 +116,17 @@ type Explorer struct {
 	WalletRPC          string // see IsWalletRPC
 }
 
-// Log configures logging to standard error.
-type Log struct{ Format, Level string }
+// Log configures logging to standard error, and the access log.
+type Log struct {
+	Format, Level string
+	Access        string // a directory, or AccessLogOff
+}
+
+// The default directory of an access log, and the value that turns the log off.
+const (
+	AccessLogDir = "access-log"
+	AccessLogOff = "off"
+)
 
 // State configures the store of committed state.
 type State struct {

@@ -22,7 +22,7 @@ var sections = []section{
 	{"webhooks", "Signed notifications of ledger events, posted to your servers."},
 	{"metrics", "The monitoring server: /metrics for Prometheus, /healthz and /readyz."},
 	{"explorer", "The explorer's web pages and REST API."},
-	{"log", "Logging to standard error."},
+	{"log", "Logging to standard error, and the access log."},
 	{"state", "The database of committed state."},
 	{"snapshot", "State snapshots, which new nodes download to sync quickly (tally join)."},
 	{"storage", "Block pruning and archiving."},
@@ -138,6 +138,8 @@ func (c *Config) settings() []setting {
 			&c.Log.Format, among("text", "json")),
 		live(text("log.level", "info", "The minimum severity to log.",
 			`"debug", "info", "warn" or "error"`, &c.Log.Level, among("debug", "info", "warn", "error"))),
+		accessLog("log.access", "The directory in which JSON-RPC and the explorer record each call while they require API keys\n"+
+			"(absolute or relative to the home directory). See docs/operate/access-log.md.", &c.Log.Access),
 
 		whole("state.cache_bytes", 128<<20,
 			"The size of the cache of state records of over 96 bytes, such as holds. Shorter records are always in memory.",

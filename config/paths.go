@@ -15,6 +15,13 @@ func pathSetting(name, doc, want string, field *string) setting {
 	return s
 }
 
+// accessLog defines the directory of the access log. It cannot be empty, so that an unset variable does not turn the log off.
+func accessLog(name, doc string, field *string) setting {
+	s := text(name, AccessLogDir, doc, `the path of a directory, or "off"`, field, func(s string) bool { return s != "" && plainPath(s) })
+	s.show = func() string { return tomlString(WithoutPassword(*field)) }
+	return s
+}
+
 // CheckPaths returns an error if a file that the node needs in order to start is missing because its path is not
 // local. Call it before opening the files, because the error of that attempt would repeat a URL's password.
 func (c Config) CheckPaths(home string) error {
@@ -28,6 +35,7 @@ func (c Config) CheckPaths(home string) error {
 	check("rpc.tls_key", c.RPC.TLSKey)
 	check("rpc.keys_file", c.RPC.KeysFile)
 	check("webhooks.file", c.Webhooks.File)
+	check("log.access", c.Log.Access)
 	if c.Explorer.Listen != "" {
 		check("explorer.keys_file", c.Explorer.KeysFile)
 	}

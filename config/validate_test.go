@@ -68,6 +68,7 @@ func TestValidateRejectsInvalidSettings(t *testing.T) {
 		{"address book without viewers", func(c *Config) { c.Explorer.AddressBook = "a.csv" }, "set explorer.address_book_viewers"},
 		{"metrics", func(c *Config) { c.Metrics.Listen = "off" }, `metrics.listen = "off": want an empty string or "host:port"`},
 		{"log format", func(c *Config) { c.Log.Format = "JSON" }, `log.format = "JSON": want "text" or "json"`},
+		{"access log", func(c *Config) { c.Log.Access = "" }, `log.access = "": want the path of a directory, or "off"`},
 		{"log level", func(c *Config) { c.Log.Level = "trace" }, `log.level = "trace": want`},
 
 		{"peer without an ID", peer("a:1"), `p2p.peers = item 1 is "a:1": want "nodeID@host:port"`},

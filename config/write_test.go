@@ -62,6 +62,7 @@ func full() Config {
 	c.Explorer.AddressBook = "names.csv"
 	c.Explorer.AddressBookViewers = []string{"10.1.0.0/16"}
 	c.Explorer.KeysFile = "customers.toml"
+	c.Log.Access = "/var/log/tally"
 	c.Comet = map[string]any{
 		"filter_peers": true,
 		"p2p":          map[string]any{"send_rate": int64(1), "libp2p": map[string]any{"scaler": map[string]any{}}},

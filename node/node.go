@@ -431,6 +431,9 @@ func (n *Node) close() (err error) {
 	if n.data != nil {
 		err = errors.Join(err, n.data.Close())
 	}
+	if n.api != nil {
+		n.api.AccessLog.Close()
+	}
 	return err
 }
 

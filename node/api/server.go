@@ -24,6 +24,7 @@ import (
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc"
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -46,7 +47,8 @@ type Options struct {
 // Server is a node's JSON-RPC server and metrics server.
 type Server struct {
 	o              Options
-	RPC            *rpc.Server // nil before SetBackend
+	RPC            *rpc.Server    // nil before SetBackend
+	AccessLog      *accesslog.Log // nil if it is turned off; the caller must close it once no server uses it
 	calls, metrics endpoint
 	certificate    atomic.Pointer[tls.Certificate] // nil for plain HTTP
 	reloadFailed   prometheus.Gauge
@@ -75,6 +77,7 @@ func New(o Options) (*Server, error) {
 	access.LocalPages = o.LocalPages
 	s := &Server{o: o, current: o.Config, access: access, reloaded: make(chan config.Config, 1)}
 	s.reportUnsafeSettings()
+	s.openAccessLog()
 	s.certificate.Store(certificate)
 	if count, names := KeysWithDefaults(o.Config.RPC, o.Home); count > 0 {
 		o.Log.Info("some bound API keys have a customer's default operations or limits; see docs/reference/bound-keys.md#defaults",
@@ -103,7 +106,7 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 		Access: s.access, MaxBodyBytes: c.MaxBodyBytes, MaxBatch: c.MaxBatch, MaxWaiting: c.MaxWaiting, MaxConcurrent: c.MaxConcurrent,
 		MaxConnections: ratelimit.Connections(c.MaxConnections), MaxSubscriptions: c.MaxSubscriptions, MaxConnectionSubscriptions: c.MaxConnectionSubscriptions,
 		WaitTimeout: c.WaitTimeout, ReadTimeout: c.ReadTimeout,
-		Logger: s.o.Log.With("module", "rpc"), Metrics: s.o.Registry, Version: s.o.Version,
+		Logger: s.o.Log.With("module", "rpc"), AccessLog: s.AccessLog, Metrics: s.o.Registry, Version: s.o.Version,
 	})
 	return err
 }

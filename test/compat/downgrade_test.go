@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -67,11 +68,26 @@ func TestLatestReleaseRunsOnUpgradedJoinedAndRestoredHomes(t *testing.T) {
 // leaves running.
 func (m *mixed) downgradeAndUpgrade(i int, old string, receipts []wire.Receipt) []wire.Receipt {
 	m.t.Helper()
-	m.useRelease(i, old)
+	m.followDowngradeGuide(i)
+	m.Replace(i, old, "start")
 	m.Start(i)
 	receipts = m.payAndRead(i, receipts)
 	m.install(i)
 	return m.payAndRead(i, receipts)
+}
+
+// followDowngradeGuide runs the guide's commands in node i's home. They must remove every setting that the latest release rejects.
+func (m *mixed) followDowngradeGuide(i int) {
+	m.t.Helper()
+	page, err := os.ReadFile("../../docs/releases/downgrading.md")
+	check(m.t, err)
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllSubmatch(page, -1) {
+		shell := exec.Command("sh", "-ec", string(block[1]))
+		shell.Dir = string(m.Home(i))
+		if out, err := shell.CombinedOutput(); err != nil {
+			m.t.Fatalf("%s: %v\n%s", block[1], err, out)
+		}
+	}
 }
 
 // payAndRead commits a payment, and checks that node i serves its receipt and the earlier ones. It returns them all.

@@ -36,6 +36,7 @@ import (
 //	last-copy.json                  the latest block in a backup or an archive (package node/storage/datadir)
 //	backups.json                    the directories to which it has been backed up (package tools/recovery)
 //	keys-required-{rpc,explorer}    present if that server has required API keys (package node/api)
+//	access-log/                     the calls made with API keys, unless log.access moves them (package rpc/accesslog)
 //	keys/node_key.json              the key that authenticates the node to its peers
 //	keys/priv_validator_key.json    the consensus key, which signs the validator's votes;
 //	                                absent with a remote signer (package node/validator/remotesigner)
