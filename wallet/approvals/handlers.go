@@ -8,6 +8,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/signin"
 	"github.com/tallystick/tallystick/internal/textfile"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
@@ -65,13 +66,25 @@ func (s *Service) postNonce(w http.ResponseWriter, r *http.Request) error {
 
 // record logs who created or changed a draft.
 func (s *Service) record(r *http.Request, d draft) {
+	noteDraft(r, d)
 	s.Log.Info("approvals: "+r.Pattern, "draft", d.ID, "user", keyOf(r.Context()).Name, "signers", d.File.Signers(),
 		"accept", acceptedIn(r))
 }
 
 // draftOf returns the draft that the request's path names.
 func (s *Service) draftOf(r *http.Request) (draft, error) {
-	return s.store.find(func(d draft) bool { return d.ID.String() == r.PathValue("id") })
+	d, err := s.store.find(func(d draft) bool { return d.ID.String() == r.PathValue("id") })
+	if err == nil {
+		noteDraft(r, d)
+	}
+	return d, err
+}
+
+// noteDraft adds a draft and its sender to the request's line in the access log.
+func noteDraft(r *http.Request, d draft) {
+	about := signin.Subjects(r.Context())
+	about.AddHash(d.ID)
+	about.AddAddress(d.File.Body.Sender)
 }
 
 // action returns the handler of a button. It passes the path's draft, if any, to act, and shows the resulting draft.

@@ -92,9 +92,10 @@ func isLoopback(hostPort string) bool {
 
 // handler returns the routes behind the access checks. It follows the key file until ctx ends.
 func (s *Service) handler(ctx context.Context) http.Handler {
-	next, origins := s.routes(), http.NewCrossOriginProtection()
+	routes, origins := s.routes(), http.NewCrossOriginProtection()
+	next := http.Handler(routes)
 	if s.KeysFile != "" {
-		next = s.requireKeys(ctx, next)
+		next = s.requireKeys(ctx, routes)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
@@ -115,21 +116,24 @@ func (s *Service) handler(ctx context.Context) http.Handler {
 	})
 }
 
-// requireKeys puts next behind the sign-in. It follows the key file until ctx ends.
-func (s *Service) requireKeys(ctx context.Context, next http.Handler) http.Handler {
+// requireKeys puts the routes behind the sign-in. It follows the key file until ctx ends.
+func (s *Service) requireKeys(ctx context.Context, routes *http.ServeMux) http.Handler {
 	networkID := s.Node.Network().ID
-	gate := signin.New(signin.Options{Site: "approvals", NetworkID: networkID, KeysFile: s.KeysFile, Log: s.Log})
+	gate := signin.New(signin.Options{
+		Site: "approvals", NetworkID: networkID, KeysFile: s.KeysFile, Log: s.Log,
+		AccessLog: s.AccessLog, Routes: routes, TrustedProxies: func() []netip.Prefix { return s.TrustedProxies },
+	})
 	go gate.Watch(ctx)
 	return reportLostForms(networkID, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		gate.RequireKey(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ *apikey.Key) {
 			ratelimit.Pin(r.Context())
 			defer ratelimit.Unpin(r.Context())
-			next.ServeHTTP(w, r)
+			routes.ServeHTTP(w, r)
 		})
 	}))
 }
 
-func (s *Service) routes() http.Handler {
+func (s *Service) routes() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /{$}", s.endpoint(apikey.Read, s.showList))
 	mux.Handle("GET /drafts/{id}", s.endpoint(apikey.Read, s.showDraft))

@@ -26,6 +26,7 @@ import (
 	"github.com/tallystick/tallystick/client"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/wire"
 	"github.com/tallystick/tallystick/wallet/txfile"
@@ -44,6 +45,7 @@ type Service struct {
 	WalletRPC   string           // the node URL with which wallets add the network; optional
 	ValidFor    time.Duration    // the default lifetime of built drafts, and that of reserved nonces
 	Log         *slog.Logger
+	AccessLog   *accesslog.Log // records the requests if keys are required; optional
 
 	TrustedProxies []netip.Prefix // the TLS proxies in front of the service, whose X-Forwarded-For header is trusted
 
