@@ -264,6 +264,25 @@ groups:
           description: "The node has closed any service that they affect, and still takes part in consensus. The log and `tally config check` name each setting and its remedy. Correct them, and restart the node."
           runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickunsafesetting
 
+      - alert: TallystickAccessLogUnwritable
+        expr: tallystick_access_log_unwritable > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its access log"
+          description: "Calls are served without a record. The server's own log has the cause. Make the directory writable, free some disk space, or choose another directory."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickaccesslogunwritable
+
+      - alert: TallystickAccessLogDropped
+        expr: |
+          sum without (reason) (increase(tallystick_access_log_dropped_lines_total[15m])) > 0
+          unless tallystick_access_log_unwritable > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The access log of {{ $labels.instance }} has lost lines"
+          description: "Some calls of the last 15 minutes have no record, because the log's disk was too slow, full or unwritable. If this recurs, move the log to another disk."
+          runbook_url: https://github.com/tallystick/tallystick/blob/main/docs/reference/alerts.md#tallystickaccesslogdropped
+
       - alert: TallystickWebhookLate
         expr: |
           tallystick_webhook_lag_blocks > 100

@@ -127,6 +127,22 @@ tests:
           - {labels: '{alertname="TallystickWebhookStopped"}', value: 1}
           - {labels: '{alertname="TallystickExplorerBehind"}', value: 4}
 
+  # An unwritable access log raises only its own alert. An old loss, and calls over the log's limit, raise none.
+  - interval: 1m
+    input_series:
+      - {series: 'tallystick_access_log_unwritable{instance="read-only"}', values: 1x30}
+      - {series: 'tallystick_access_log_dropped_lines_total{instance="read-only", reason="unwritable"}', values: 0+60x30}
+      - {series: 'tallystick_access_log_unwritable{instance="slow"}', values: 0x30}
+      - {series: 'tallystick_access_log_dropped_lines_total{instance="slow", reason="blocked"}', values: 0x24 7x5}
+      - {series: 'tallystick_access_log_dropped_lines_total{instance="recovered", reason="diskFull"}', values: 0x4 7x25}
+      - {series: 'tallystick_access_log_omitted_lines_total{instance="flooded"}', values: 0+6000x30}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="TallystickAccessLogUnwritable", instance="read-only"}', value: 1}
+          - {labels: '{alertname="TallystickAccessLogDropped", instance="slow"}', value: 1}
+
   # The alerts on the state name the member responsible. A healthy node, or one whose memory is unknown, has none.
   - interval: 1m
     input_series:

@@ -22,6 +22,7 @@ x-member: &member
   # JSON-RPC needs no API keys, because its ports are published only on the host's loopback address.
   # With keys, it also needs TALLY_RPC_TLS_CERT and TALLY_RPC_TLS_KEY, or a TLS proxy's container with a fixed
   # ipv4_address in TALLY_RPC_TRUSTED_PROXIES. List that address alone, never the Compose network.
+  # A node with keys also writes an access log, which is in access-log/ on its volume.
   environment: {TALLY_RPC_LISTEN: "0.0.0.0:8545", TALLY_RPC_PUBLIC: "true"}
 
 services:

@@ -31,6 +31,7 @@ binary: tally
 # for settings such as tls_cert and keys_file. After changing it, run kubectl rollout restart.
 # With keys_file, a server on 0.0.0.0 stays closed without tls_cert (JSON-RPC only) or the addresses
 # of a TLS ingress in rpc.trusted_proxies. List only that ingress, never the pod network.
+# A node with keys writes an access log of up to 1 GiB to /data/access-log, unless config sets log.access.
 secrets: ""
 
 # For a successor network: a volume that contains predecessor.state, such as
