@@ -19,6 +19,7 @@ import (
 // envelopes.
 func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (any, error) {
 	hash := crypto.Keccak256(raw)
+	req.Offered(hash)
 	known, err := a.node.Transaction(hash)
 	switch {
 	case err != nil:
