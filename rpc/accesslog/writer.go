@@ -50,7 +50,7 @@ func (b *buffer) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	if before == 0 {
-		b.since = time.Now()
+		b.text, b.since = slices.Grow(b.text, 2*writeBytes), time.Now() // growing in steps costs as much as the lines
 	}
 	if b.text = append(b.text, line...); before < writeBytes && len(b.text) >= writeBytes {
 		select {
