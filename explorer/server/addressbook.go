@@ -2,6 +2,8 @@ package server
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"net/http"
 	"net/netip"
@@ -62,12 +64,9 @@ type bookFile struct {
 	current atomic.Pointer[addressbook.Book] // nil while the file is missing or invalid
 
 	// New sets these fields, and afterwards only the goroutine that runs watch uses them.
-	version fileVersion
-	problem string // the last error, which is logged only once
+	loaded  fs.FileInfo // the file when it was last parsed; nil if it could not be read
+	problem string      // the last error, which is logged only once
 }
-
-// fileVersion changes when a file is written.
-type fileVersion struct{ size, modifiedNs int64 }
 
 // watch follows the file until ctx ends.
 func (f *bookFile) watch(ctx context.Context) {
@@ -76,19 +75,19 @@ func (f *bookFile) watch(ctx context.Context) {
 	}
 }
 
-// reload reads the file if it has changed or the last attempt failed. A stale name could mislead a viewer, so an
+// reload reads the file if it has changed or could not be read. A stale name could mislead a viewer, so an
 // invalid file removes all names.
 func (f *bookFile) reload() {
-	var version fileVersion
-	if info, err := os.Stat(f.path); err == nil { // Load reports the error
-		version = fileVersion{info.Size(), info.ModTime().UnixNano()}
-	}
-	if version == f.version && f.current.Load() != nil {
+	info, err := os.Stat(f.path) // Load reports the error
+	if err == nil && f.loaded != nil && unchanged(info, f.loaded) {
 		return
 	}
 	book, err := addressbook.Load(f.path)
 	f.current.Store(book)
-	f.version = version
+	f.loaded = info
+	if _, unreadable := errors.AsType[*fs.PathError](err); unreadable { // new permissions do not change the file
+		f.loaded = nil
+	}
 	switch {
 	case err == nil:
 		f.problem = ""
@@ -97,6 +96,10 @@ func (f *bookFile) reload() {
 		f.problem = err.Error()
 		f.log.Error("explorer: cannot load the address book; the pages show no names until you correct the file", "err", err)
 	}
+}
+
+func unchanged(a, b fs.FileInfo) bool {
+	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
 func (f *bookFile) Name(a crypto.Address) (string, bool) { return f.current.Load().Name(a) }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/tallystick/tallystick/explorer/explorertest"
 	"github.com/tallystick/tallystick/explorer/explorertest/backofficetest"
@@ -135,4 +136,25 @@ func TestPagesAreServedWithoutNamesIfTheAddressBookIsInvalid(t *testing.T) {
 		writeBook(t, o.AddressBook, alice+",Zebra,\n0x1234,Yak,\n")
 		check(false, "line 3")
 	})
+}
+
+func TestInvalidAddressBookIsParsedAgainOnlyAfterItChanges(t *testing.T) {
+	f := &bookFile{path: filepath.Join(t.TempDir(), "book.csv"), log: slog.New(slog.DiscardHandler)}
+	loads := func(address string, modified int64) bool {
+		writeBook(t, f.path, address+",Zebra,\n")
+		if err := os.Chtimes(f.path, time.Time{}, time.Unix(modified, 0)); err != nil {
+			t.Fatal(err)
+		}
+		f.reload()
+		return f.current.Load() != nil
+	}
+	if loads(alice[:41]+"?", 1000) {
+		t.Fatal("the book with a typo was loaded")
+	}
+	if loads(alice, 1000) { // only parsing could reveal this correction
+		t.Error("a file with the same size and time was parsed again")
+	}
+	if !loads(alice, 2000) {
+		t.Error("the corrected book was not loaded")
+	}
 }
