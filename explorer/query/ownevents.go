@@ -3,6 +3,7 @@ package query
 import (
 	"encoding/hex"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -37,52 +38,71 @@ const outlineColumns = "t.position, t.kind, t.events, t.movements"
 
 func (t *outline) into() []any { return []any{&t.position, &t.kind, &t.events, &t.movements} }
 
-// ownPart holds the events of a transaction that name one of the key's accounts.
-type ownPart struct {
-	events []Event // in order
-	// unread is the number of allowanceEnded events that follow. Lists only count them, because finding them takes
-	// a search among those of all payers, which start at or after the index endsFrom.
-	unread, endsFrom int
+// transfers reports whether the transaction's events are in the order above.
+func (t *outline) transfers() bool {
+	return t.kind == ledger.KindTransfer || t.kind == ledger.KindTransferFrom
 }
 
-func (p ownPart) count() int { return len(p.events) + p.unread }
+func (q *reading) isSmall(t outline) bool {
+	return t.events <= eventsPerAccount*len(q.binding().Accounts())
+}
 
-// ownParts returns the key's part of each transaction, by position. The key's accounts must not be the senders.
-func (q *reading) ownParts(txs []outline) map[int64]ownPart {
-	var small, large, inspected, transfers []any
+// allEvents is a limit that no transaction reaches.
+const allEvents = math.MaxInt32
+
+// inspect returns the key's events by position. It reads the whole transactions.
+func (q *reading) inspect(txs []outline) map[int64][]Event {
+	if len(txs) == 0 {
+		return nil
+	}
+	own, positions := map[int64][]Event{}, []any{}
 	for _, t := range txs {
-		switch {
-		case t.events <= eventsPerAccount*len(q.binding().Accounts()):
-			small, inspected = append(small, t.position), append(inspected, t.position)
-		case t.kind == ledger.KindTransfer || t.kind == ledger.KindTransferFrom:
-			large, transfers = append(large, t.position), append(transfers, t.position)
-		default:
-			large, inspected = append(large, t.position), append(inspected, t.position)
-		}
+		positions = append(positions, t.position)
 	}
-	own := map[int64][]Event{}
-	if len(small) > 0 {
-		q.addDerived(own, atPositions(small).inside("movements m WHERE ", ""))
+	q.addDerived(own, allMovementsAt(positions))
+	q.addStored(own, atPositions(positions).inside("SELECT position, n, body FROM events WHERE ", ""), allEvents)
+	for _, events := range own {
+		slices.SortFunc(events, byOrder)
 	}
-	if len(large) > 0 {
-		q.addDerived(own, q.entriesAt("position, n", large).inside("", " "+q.db.JoinMovement()+" WHERE 1 = 1"))
+	return own
+}
+
+// ownEvents returns the key's first events in a transaction that its accounts did not send.
+func (q *reading) ownEvents(t outline, limit int) []Event {
+	if q.isSmall(t) {
+		events := q.inspect([]outline{t})[t.position]
+		return events[:min(len(events), limit)]
 	}
-	if len(inspected) > 0 {
-		q.addStored(own, atPositions(inspected).inside("SELECT position, n, body FROM events WHERE ", ""))
+	own, at, firstLegs := map[int64][]Event{}, []any{t.position}, ""
+	if limit < t.events {
+		const entriesPerLeg = 4 // of a conversion
+		firstLegs = fmt.Sprintf(" ORDER BY n LIMIT %d", entriesPerLeg*(limit+1))
 	}
-	if len(transfers) > 0 {
-		q.addStored(own, q.entriesAt("position, n, side", transfers).inside(eventsAroundLegs, steps))
+	q.addDerived(own, q.movementsOfEntries(q.entriesAt("position, n", at, firstLegs)))
+	if t.transfers() {
+		q.addStored(own, q.entriesAt("position, n, side", at, firstLegs).inside(eventsAroundLegs, steps), allEvents)
+	} else {
+		q.addStored(own, sqlOf("SELECT position, n, body FROM events WHERE position = ? ORDER BY n", at...), limit)
 	}
-	parts := map[int64]ownPart{}
-	for _, t := range txs {
-		slices.SortFunc(own[t.position], byOrder)
-		part := ownPart{events: slices.CompactFunc(own[t.position], func(a, b Event) bool { return a.Order == b.Order })}
-		if slices.Contains(transfers, any(t.position)) {
-			part.unread, part.endsFrom = exhausted(part.events), 2*t.movements
-		}
-		parts[t.position] = part
+	slices.SortFunc(own[t.position], byOrder)
+	own[t.position] = slices.CompactFunc(own[t.position], func(a, b Event) bool { return a.Order == b.Order })
+	// Finding the allowanceEnded events takes a search among those of all payers, which follow the legs.
+	if events := own[t.position]; t.transfers() && len(events) < limit && slices.ContainsFunc(events, exhausts) {
+		q.addStored(own, sqlOf("SELECT position, n, body FROM events WHERE position = ? AND n >= ? AND type = ? ORDER BY n",
+			t.position, 2*t.movements, int64(ledger.EventAllowanceEnded)), limit)
 	}
-	return parts
+	return own[t.position][:min(len(own[t.position]), limit)]
+}
+
+// seesMovement reports whether the event that starts a movement names one of the key's accounts.
+func (q *reading) seesMovement(m *Movement) bool {
+	var body string
+	if q.find("a movement's event", "SELECT body FROM events WHERE position = ? AND n = ?", []any{m.position(), int64(m.Order)}, &body) {
+		_, ok := q.ownEvent(body)
+		return ok
+	}
+	e := m.event(0)
+	return visible.Any(q.binding(), e.From, e.To)
 }
 
 // eventsAroundLegs selects, for each entry d, the payer's allowanceUsed or the payee's accountCreated from the two
@@ -94,24 +114,9 @@ var eventsAroundLegs = fmt.Sprintf("SELECT d.position, d.n - s.back, coalesce((S
 
 const steps = " CROSS JOIN (SELECT column1 AS back FROM (VALUES (2), (1), (0), (-1), (-2)) v) s"
 
-// exhausted returns the number of allowances that the events use up for good.
-func exhausted(events []Event) (n int) {
-	for i := range events {
-		if e := &events[i].Event; e.Type == ledger.EventAllowanceUsed && e.Remaining.IsZero() && e.Number == 0 { // it never renews
-			n++
-		}
-	}
-	return n
-}
-
-// ownEvents returns all events of the key's part of a transaction, including the unread ones.
-func (q *reading) ownEvents(position int64, part ownPart) []Event {
-	own := map[int64][]Event{position: part.events}
-	if part.unread > 0 {
-		q.addStored(own, sqlOf("SELECT position, n, body FROM events WHERE position = ? AND n >= ? AND type = ? ORDER BY n",
-			position, part.endsFrom, int64(ledger.EventAllowanceEnded)))
-	}
-	return own[position]
+// exhausts reports whether an event uses up an allowance for good.
+func exhausts(e Event) bool {
+	return e.Event.Type == ledger.EventAllowanceUsed && e.Event.Remaining.IsZero() && e.Event.Number == 0 // it never renews
 }
 
 func atPositions(positions []any) fragment {
@@ -119,12 +124,23 @@ func atPositions(positions []any) fragment {
 }
 
 // entriesAt returns the table d, which has the distinct values of some columns of the key's entries at the positions.
-func (q *reading) entriesAt(columns string, positions []any) fragment {
+// `tail` can sort and limit them.
+func (q *reading) entriesAt(columns string, positions []any, tail string) fragment {
 	return joinSQL([]fragment{
 		sqlOf("(SELECT DISTINCT " + columns + " FROM"),
 		oneOf("account", q.binding().Accounts()).inside("(SELECT account, asset FROM holdings WHERE ", ") h"),
-		sqlOf(q.db.JoinEntries(atPositions(positions).text)+") d", positions...),
+		sqlOf(q.db.JoinEntries(atPositions(positions).text)+tail+") d", positions...),
 	}, " ")
+}
+
+// allMovementsAt returns the table and the WHERE clause that select the movements m at the positions.
+func allMovementsAt(positions []any) fragment {
+	return atPositions(positions).inside("movements m WHERE ", "")
+}
+
+// movementsOfEntries is like allMovementsAt, for the movements of a result of entriesAt.
+func (q *reading) movementsOfEntries(entries fragment) fragment {
+	return entries.inside("", " "+q.db.JoinMovement()+" WHERE 1 = 1")
 }
 
 // namesKey is true if one of the key's accounts is the payer or payee of the movement m. It is otherwise false or NULL.
@@ -143,13 +159,16 @@ func (q *reading) addDerived(own map[int64][]Event, from fragment) {
 	}, "SELECT "+firstColumns+", m.position FROM "+query.text, query.args...)
 }
 
-// addStored adds the key's events among the rows of a query for position, n and body.
-func (q *reading) addStored(own map[int64][]Event, query fragment) {
+// addStored adds up to `limit` of the key's events among the rows of a query for position, n and body.
+func (q *reading) addStored(own map[int64][]Event, query fragment, limit int) {
 	var position, n int64
 	var body string
 	for range q.rows("events", query.text, query.args, &position, &n, &body) {
 		if e, ok := q.ownEvent(body); ok {
 			own[position] = append(own[position], Event{Order: uint32(n), Event: e})
+			if limit--; limit == 0 {
+				break
+			}
 		}
 	}
 }
@@ -163,15 +182,17 @@ func (q *reading) ownEvent(body string) (e wire.Event, ok bool) {
 	return e, visible.Event(q.binding(), &e.Event)
 }
 
-// mentionsKey reports whether a string in an event's JSON starts with one of the key's accounts. If none does, the
-// key cannot see the event. Decoding the event would cost far more.
+// mentionsKey reports whether a string in an event's JSON, other than its asset, starts with one of the key's
+// accounts. If none does, the key cannot see the event. Decoding the event would cost far more.
 func (q *reading) mentionsKey(body string) bool {
 	const digits = 2 * crypto.AddressSize
+	isAsset := false
 	for text := range strings.SplitSeq(body, `"0x`) {
 		var a crypto.Address
-		if n, _ := hex.Decode(a[:], []byte(text[:min(len(text), digits)])); n == len(a) && q.binding().Allows(a) {
+		if n, _ := hex.Decode(a[:], []byte(text[:min(len(text), digits)])); n == len(a) && !isAsset && visible.Any(q.binding(), a) {
 			return true
 		}
+		isAsset = strings.HasSuffix(text, `"asset":`)
 	}
 	return false
 }

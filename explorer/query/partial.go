@@ -30,7 +30,8 @@ func (r *Reader) Provable(ctx context.Context, hash crypto.Hash) (*TransactionDe
 
 // partialView is what a key sees of a transaction that it cannot see in full.
 type partialView struct {
-	ownPart
+	of        outline
+	own       ownCounts
 	keepsMemo bool
 }
 
@@ -76,22 +77,31 @@ func (q *reading) sentByOthers(positions []any) fragment {
 
 // viewsOf is partialViews for at most batchSize transactions that others sent.
 func (q *reading) viewsOf(txs []outline) map[int64]partialView {
-	views, own := map[int64]partialView{}, q.ownParts(txs)
+	views := map[int64]partialView{}
+	batches, txs := q.splitBatches(txs)
+	counts := q.countBatches(batches)
+	for _, t := range batches {
+		if own := counts[t.position]; own.events < t.events { // otherwise every leg is the key's
+			seesEveryUse := t.kind == ledger.KindTransferFrom && own.payments == t.movements
+			views[t.position] = partialView{t, own, seesEveryUse}
+		}
+	}
+	own := q.inspect(txs)
 	var candidates []any // the key may see every leg, so their bodies decide
 	for _, t := range txs {
-		if own[t.position].count() >= t.movements {
+		if len(own[t.position]) >= t.movements {
 			candidates = append(candidates, t.position)
 		}
 	}
 	bodies := q.bodies(candidates)
 	for _, t := range txs {
-		switch part, body := own[t.position], bodies[t.position]; {
+		switch events, body := own[t.position], bodies[t.position]; {
 		case body == nil:
-			views[t.position] = partialView{ownPart: part}
-		case visible.Delegator(q.binding(), wireEvents(part.events[:min(len(part.events), 1)])):
-		case part.count() == t.events && visible.Whole(q.binding(), body, wireEvents(part.events)):
+			views[t.position] = partialView{of: t, own: countsOf(events)}
+		case visible.Delegator(q.binding(), wireEvents(events[:min(len(events), 1)])):
+		case len(events) == t.events && visible.Whole(q.binding(), body, wireEvents(events)):
 		default:
-			views[t.position] = partialView{part, visible.SeesEveryUse(q.binding(), body)}
+			views[t.position] = partialView{t, countsOf(events), visible.SeesEveryUse(q.binding(), body)}
 		}
 	}
 	return views
@@ -143,11 +153,10 @@ func (q *reading) restrictTransactions(list []Transaction) map[int64]partialView
 		t.Partial = true
 		t.Memo = seen.memo(t.Memo)
 		t.SizeBytes = 0
-		t.Events = uint64(seen.count())
+		t.Events = uint64(seen.own.events)
 		t.First = nil
-		moves := MovementEvents(seen.events)
-		if t.Movements = uint64(len(moves)); len(moves) > 0 {
-			firsts, partial[t.position()] = append(firsts, match{movementKey: movementKey{t.position(), int64(moves[0].Order)}}), t
+		if t.Movements = uint64(seen.own.movements); t.Movements > 0 {
+			firsts, partial[t.position()] = append(firsts, match{movementKey: movementKey{t.position(), seen.own.first}}), t
 		}
 	}
 	for _, m := range q.movementsOf(firsts, Page{}, q.keysViewpoint()) {
@@ -163,15 +172,15 @@ func (q *reading) restrictDetail(d *TransactionDetail) {
 	if !partial {
 		return
 	}
-	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(seen.events)) {
+	events := q.ownEvents(seen.of, MaxEvents)
+	if d.Body == nil || !visible.Party(q.binding(), d.Body, wireEvents(events)) {
 		q.fail(ErrNotFound)
 	}
 	if q.hiddenAmong([]int64{d.position()})[d.position()] {
 		q.fail(ErrNotFound)
 	}
 	*d = TransactionDetail{Transaction: summary[0], BlockHash: d.BlockHash, Signers: []crypto.Address{}, Raw: wire.Bytes{}}
-	events := q.ownEvents(d.position(), seen.ownPart)
-	d.EventList = d.placed(events[:min(len(events), MaxEvents)])
+	d.EventList = d.placed(events)
 }
 
 // restrictPayment removes what a payment says about a transaction that the key cannot see in full. It fails with
@@ -184,7 +193,7 @@ func (q *reading) restrictPayment(p *Payment) {
 		p.Partial = true
 		p.Memo = seen.memo(p.Memo)
 		p.Movements = 0
-		shown = slices.ContainsFunc(seen.events, func(e Event) bool { return e.Order == p.Order })
+		shown = q.seesMovement(&p.Movement)
 	}
 	if !shown {
 		q.fail(ErrNotFound)

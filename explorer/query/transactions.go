@@ -345,7 +345,7 @@ func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, 
 	return view(ctx, r, func(q *reading) (events []Event) {
 		if t.Partial {
 			seen := partialViews(q, []Place{t.Place})[t.position()]
-			return t.placed(q.ownEvents(t.position(), seen.ownPart))
+			return t.placed(q.ownEvents(seen.of, allEvents))
 		}
 		for p := (Page{Limit: MaxLimit}); ; {
 			part := q.eventsAt(store.Position(t.position()), p)
