@@ -30,8 +30,10 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // Prefix is the path prefix of all operations.
@@ -186,7 +188,7 @@ func forward[I, O any](f func(context.Context, *I) (*O, error)) registration {
 }
 
 // register adds an operation that runs f inside the `scope` function, adds the height to f's response, and
-// converts errors to problem+json responses.
+// converts errors to problem+json responses. If f finds no memory, it runs again after a wait outside that scope.
 func register[I, O any](
 	a huma.API,
 	s *server,
@@ -200,7 +202,7 @@ func register[I, O any](
 	addFieldsParam[O](a, &op)
 	huma.Register(a, op, func(ctx context.Context, in *I) (out *O, err error) {
 		var at query.AsOf
-		err = scope(ctx, func(ctx context.Context) (err error) {
+		run := func(ctx context.Context) (err error) {
 			// Read the height first, so that a 404 never claims to cover a block that f did not search.
 			if at, err = s.q.AsOf(ctx); err != nil {
 				return err
@@ -216,6 +218,14 @@ func register[I, O any](
 			}
 			at, err = s.q.AsOf(ctx) // f may have made the response provisional
 			return err
+		}
+		err = limit.Memory(ctx).Do(ctx, budget.Patience, func() error {
+			if list, ok := any(in).(interface{ page() query.Page }); ok {
+				if err := list.page().Reserve(ctx); err != nil {
+					return err
+				}
+			}
+			return scope(ctx, run)
 		})
 		if err != nil {
 			return nil, s.problem(ctx, op.OperationID, at, err)
@@ -227,11 +237,15 @@ func register[I, O any](
 	})
 }
 
+// RetryBusy is the Retry-After value, in seconds, for a *budget.FullError.
+const RetryBusy = "1"
+
 // server.problem converts an error to the problem+json response that the client receives.
 func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, err error) error {
 	var status huma.StatusError
 	var invalid *query.InvalidError
 	var behind *query.NotIndexedError
+	var full *budget.FullError
 	switch {
 	case errors.As(err, &status):
 		return err // keeps its headers
@@ -245,6 +259,9 @@ func (s *server) problem(ctx context.Context, operation string, tip query.AsOf, 
 		return huma.Error403Forbidden(err.Error())
 	case errors.As(err, &behind):
 		return notIndexed(behind)
+	case errors.As(err, &full):
+		return huma.ErrorWithHeaders(huma.Error503ServiceUnavailable(full.Error()+"; try again shortly"),
+			http.Header{"Retry-After": {RetryBusy}, "Cache-Control": {"no-store"}})
 	case errors.Is(err, query.ErrNodeUnavailable):
 		s.log.Debug("explorer: failed to read the node's mempool", "err", err)
 		return huma.Error502BadGateway(query.ErrNodeUnavailable.Error() + "; try again later")

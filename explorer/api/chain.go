@@ -140,6 +140,7 @@ func (s *server) receipt(ctx context.Context, in *HashParam) (*response[wire.Rec
 		receipt.Index = *t.Index
 	}
 	events, err := s.q.AllEvents(ctx, t)
+	receipt.Events = slices.Grow(receipt.Events, len(events))
 	for _, e := range events {
 		receipt.Events = append(receipt.Events, e.Event)
 	}
@@ -165,6 +166,9 @@ func serveProof[T any](
 ) (*response[T], error) {
 	t, err := s.q.Provable(ctx, in.hash)
 	if err != nil {
+		return nil, err
+	}
+	if err := t.ReserveEvents(ctx); err != nil {
 		return nil, err
 	}
 	var p *T

@@ -15,6 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humago"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/query"
 )
 
@@ -60,6 +61,7 @@ const incompleteMark = "\n\"<error: the export was interrupted, and this file is
 // so `write` must use its own context and pinned cursors.
 func (s *server) download(name, contentType string, at query.AsOf, write func(context.Context, io.Writer) error) *huma.StreamResponse {
 	return &huma.StreamResponse{Body: func(c huma.Context) {
+		limit.Memory(c.Context()).EndWork() // a file holds one page or one transaction's legs, which the limit on exports bounds
 		c.SetHeader("Content-Type", contentType)
 		c.SetHeader("Content-Disposition", fmt.Sprintf(`attachment; filename="%s"`, name))
 		c.SetHeader("Cache-Control", "no-store")

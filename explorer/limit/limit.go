@@ -1,5 +1,6 @@
 // Package limit bounds concurrent requests, exports, streams or connections, in total and per
-// client address.
+// client. A client is an address, an API key or both. The package also carries a request's part of the
+// process's memory budget (memory.go).
 package limit
 
 import (
@@ -9,47 +10,47 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// Limit is safe for concurrent use. It keeps state only for active addresses.
+// Limit is safe for concurrent use. It keeps state only for active clients.
 type Limit struct {
-	all        *semaphore.Weighted // the slots of all addresses together
-	perAddress int64               // the limit per address
+	all       *semaphore.Weighted // the slots of all clients together
+	perClient int64               // the limit per client
 
-	mu        sync.Mutex // guards the fields below
-	addresses map[string]*slots
+	mu      sync.Mutex // guards the fields below
+	clients map[string]*slots
 }
 
-// slots tracks one address.
+// slots tracks one client.
 type slots struct {
 	taken *semaphore.Weighted
 	users int // holders and waiters; guarded by Limit.mu
 }
 
-// New returns a Limit. `all` is the total number of slots, and `address` is the number per client address.
-func New(all, address int) *Limit {
-	return &Limit{all: semaphore.NewWeighted(int64(all)), perAddress: int64(address), addresses: map[string]*slots{}}
+// New returns a Limit. `all` is the total number of slots, and `client` is the number per client.
+func New(all, client int) *Limit {
+	return &Limit{all: semaphore.NewWeighted(int64(all)), perClient: int64(client), clients: map[string]*slots{}}
 }
 
-// Acquire waits for a per-address slot and then a global slot, or until ctx ends. If ok is true,
+// Acquire waits for a slot of the client and then a global slot, or until ctx ends. If ok is true,
 // the caller must call release.
-func (l *Limit) Acquire(ctx context.Context, address string) (release func(), ok bool) {
-	s := l.join(address)
+func (l *Limit) Acquire(ctx context.Context, client string) (release func(), ok bool) {
+	s := l.join(client)
 	if !take(ctx, s.taken) {
-		l.leave(address, s)
+		l.leave(client, s)
 		return nil, false
 	}
 	if !take(ctx, l.all) {
 		s.taken.Release(1)
-		l.leave(address, s)
+		l.leave(client, s)
 		return nil, false
 	}
-	return func() { l.all.Release(1); s.taken.Release(1); l.leave(address, s) }, true
+	return func() { l.all.Release(1); s.taken.Release(1); l.leave(client, s) }, true
 }
 
 // TryAcquire is Acquire without waiting.
-func (l *Limit) TryAcquire(address string) (release func(), ok bool) {
+func (l *Limit) TryAcquire(client string) (release func(), ok bool) {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	return l.Acquire(ended, address)
+	return l.Acquire(ended, client)
 }
 
 // take acquires a slot. A free slot is acquired even if ctx has already ended.
@@ -57,22 +58,22 @@ func take(ctx context.Context, slots *semaphore.Weighted) bool {
 	return slots.TryAcquire(1) || slots.Acquire(ctx, 1) == nil
 }
 
-func (l *Limit) join(address string) *slots {
+func (l *Limit) join(client string) *slots {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s := l.addresses[address]
+	s := l.clients[client]
 	if s == nil {
-		s = &slots{taken: semaphore.NewWeighted(l.perAddress)}
-		l.addresses[address] = s
+		s = &slots{taken: semaphore.NewWeighted(l.perClient)}
+		l.clients[client] = s
 	}
 	s.users++
 	return s
 }
 
-func (l *Limit) leave(address string, s *slots) {
+func (l *Limit) leave(client string, s *slots) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.users--; s.users == 0 {
-		delete(l.addresses, address)
+		delete(l.clients, client)
 	}
 }

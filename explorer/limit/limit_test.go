@@ -39,7 +39,7 @@ func TestPerAddressAndTotalLimitsAreEnforced(t *testing.T) {
 		for _, release := range releases {
 			release()
 		}
-		if len(l.addresses) != 0 || !l.all.TryAcquire(3) {
+		if len(l.clients) != 0 || !l.all.TryAcquire(3) {
 			t.Error("something is kept of those that have ended")
 		}
 	})

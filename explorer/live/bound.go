@@ -1,6 +1,7 @@
 package live
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // A client whose API key is bound to accounts never receives the shared text of a block. While such clients are
@@ -41,7 +43,9 @@ func (h *Hub) filterByAccount(w http.ResponseWriter, r *http.Request, value stri
 	case !apikey.BindingOf(r.Context()).Allows(account):
 		h.o.Refuse(w, http.StatusForbidden, query.ErrForbidden.Error())
 	default:
-		return r.WithContext(apikey.NewContext(r.Context(), &apikey.Key{Binding: apikey.Bind(account)})), true
+		key := *cmp.Or(apikey.FromContext(r.Context()), new(apikey.Key)) // the reads still count against the client's key
+		key.Binding = apikey.Bind(account)
+		return r.WithContext(apikey.NewContext(r.Context(), &key)), true
 	}
 	return nil, false
 }
@@ -83,40 +87,73 @@ func (h *Hub) passBound(ctx context.Context, s stream, at *broadcast, seen uint6
 	return s.write(at.bound.newest)
 }
 
-// replayBound sends an event for each block in the range in which the key has payments, and for the last block.
+// smallTextBytes is the size up to which only the limit on streams bounds unsent payments.
+const smallTextBytes = 16 << 10
+
+// replayBound sends an event for each block in the range in which the key has payments, and for the last block. An
+// event can have tens of megabytes, so it is sent one page of payments at a time.
 func (h *Hub) replayBound(ctx context.Context, s stream, after, to uint64) bool {
 	f := query.PaymentFilter{Blocks: &query.BlockRange{After: ledger.Height(after), Through: ledger.Height(to)}}
-	var e BoundEvent // sent once all payments of its block have been read
-	send := func() bool {
-		if len(e.Payments) == 0 {
-			return true
-		}
-		// An event can have megabytes, so encoding it counts as a read.
-		text, err := limited(ctx, s, func() ([]byte, error) { return encode("block", e.Block.Height, e), nil })
-		return err == nil && s.write(text)
-	}
-	for page := (query.Page{Limit: query.MaxLimit, Ascending: true}); ; {
-		list, err := limited(ctx, s, func() (*query.PaymentList, error) { return h.o.Queries.Payments(ctx, f, page) })
-		if err != nil {
+	memory := h.o.Memory.For(apikey.FromContext(s.ctx))
+	defer memory.Release()
+	var sent encodedPage
+	for page := (query.Page{Limit: query.MaxLimit, Ascending: true}); ; page.Cursor = *sent.next {
+		previous := sent.height
+		err := memory.Do(ctx, 0, func() (err error) {
+			sent, err = limited(ctx, s, func() (encodedPage, error) { return h.encodePage(ctx, f, page, previous, &memory) })
+			return err
+		})
+		if err != nil || len(sent.text) > 0 && !s.write(sent.text) {
 			return false // the client will reconnect
 		}
-		for _, m := range list.Items {
-			if m.Height != e.Block.Height {
-				if !send() {
-					return false
-				}
-				e = BoundEvent{Block: query.AsOf{Height: m.Height, Time: m.Time}}
-			}
-			e.Payments = append(e.Payments, m)
-		}
-		if list.Next == nil {
+		sent.text = nil
+		if memory.Release(); sent.next == nil {
 			break
 		}
-		page.Cursor = *list.Next
 	}
-	if ok := send(); !ok || e.Block.Height == to {
-		return ok
+	if sent.height == to {
+		return true
 	}
 	text, err := limited(ctx, s, func() ([]byte, error) { return h.withoutPayments(ctx, to) })
 	return err == nil && s.write(text)
+}
+
+// encodedPage is a page of payments as a part of the stream. Its last event is unfinished if another page follows.
+type encodedPage struct {
+	text   []byte
+	height uint64 // of the last event so far; 0 if there is none
+	next   *string
+}
+
+// endOfPayments ends an encoded BoundEvent.
+const endOfPayments = "]}\n\n"
+
+// encodePage reads a page that continues the event of a height, and reserves the memory of its text.
+func (h *Hub) encodePage(ctx context.Context, f query.PaymentFilter, page query.Page, height uint64, memory *budget.Reservation) (encodedPage, error) {
+	list, err := h.o.Queries.Payments(ctx, f, page)
+	if err != nil {
+		return encodedPage{}, err
+	}
+	var text []byte
+	for _, m := range list.Items {
+		if m.Height == height {
+			text = append(append(text, ','), marshal(m)...)
+			continue
+		}
+		if height != 0 {
+			text = append(text, endOfPayments...)
+		}
+		height = m.Height
+		event := encode("block", height, BoundEvent{query.AsOf{Height: height, Time: m.Time}, []query.Movement{m}})
+		text = append(text, event[:len(event)-len(endOfPayments)]...)
+	}
+	if list.Next == nil && height != 0 {
+		text = append(text, endOfPayments...)
+	}
+	if len(text) > smallTextBytes {
+		if err := memory.Keep(cap(text)); err != nil {
+			return encodedPage{}, err
+		}
+	}
+	return encodedPage{text, height, list.Next}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 var customer, stranger = crypto.Address{1}, crypto.Address{2}
@@ -60,7 +62,7 @@ func (s *boundStream) Write(p []byte) (int, error) {
 
 // openBound opens an event stream that starts after block 10. The binding restricts the stream to certain accounts.
 func openBound(t *testing.T, h *Hub, binding *apikey.Binding, query string) *boundStream {
-	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Binding: binding}))
+	ctx, revoke := context.WithCancel(apikey.NewContext(t.Context(), &apikey.Key{Hash: apikey.HashOf(fmt.Sprint(binding.Accounts())), Binding: binding}))
 	s := &boundStream{ResponseRecorder: httptest.NewRecorder(), revoke: revoke, ended: make(chan struct{})}
 	r := httptest.NewRequestWithContext(ctx, http.MethodGet, events+query, nil)
 	r.Header.Set("Last-Event-ID", "10")
@@ -167,13 +169,18 @@ func (s *stalling) Payments(ctx context.Context, f query.PaymentFilter, page que
 	return nil, ctx.Err()
 }
 
-func TestSlowStaffEventStreamsDoNotDelayCustomerEventStreams(t *testing.T) {
+func TestSlowEventStreamsOfOtherKeysDoNotDelayACustomer(t *testing.T) {
+	t.Run("staff", func(t *testing.T) { besideStalledStreams(t, nil) })
+	t.Run("customer", func(t *testing.T) { besideStalledStreams(t, apikey.Bind(stranger)) })
+}
+
+func besideStalledStreams(t *testing.T, other *apikey.Binding) {
 	synctest.Test(t, func(t *testing.T) {
 		world := &stalling{paying: &paying{growing: newLedger(21)}}
 		h, _ := served(t, world, Options{})
 		synctest.Wait()
 		for range maxBoundReads {
-			openBound(t, h, nil, "?account="+stranger.String())
+			openBound(t, h, other, "?account="+stranger.String())
 		}
 		synctest.Wait()
 		openBound(t, h, apikey.Bind(customer), "?account="+customer.String()).want(t, "15:2 20:2 21:0")
@@ -206,6 +213,47 @@ func TestNotifyModeReportsAccountChangesWithoutQueryingPayments(t *testing.T) {
 			if synctest.Wait(); s.Code != want {
 				t.Errorf("status %d, want %d: %s", s.Code, want, s.Body)
 			}
+		}
+	})
+}
+
+// batched is a fake ledger in which the customer has many pages of payments in block 20.
+type batched struct{ *paying }
+
+const batchPages = 5
+
+func (b batched) Payments(_ context.Context, _ query.PaymentFilter, page query.Page) (*query.PaymentList, error) {
+	b.reads.Add(1)
+	list := &query.PaymentList{Items: slices.Repeat([]query.Movement{{Place: query.Place{Height: 20}}}, 100)}
+	if len(page.Cursor) < batchPages-1 {
+		list.Next = new(page.Cursor + "+")
+	}
+	return list, nil
+}
+
+func TestLargeEventIsReadOnlyAsFastAsTheClientAndTheBudgetAllow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		world, memory := batched{&paying{growing: newLedger(21)}}, budget.New(1<<10)
+		h, network := served(t, world, Options{Memory: memory})
+		synctest.Wait()
+		deaf, err := network.Dial(t.Context(), "192.0.2.1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprintf(deaf, "GET %s?after=10&account=%s HTTP/1.1\r\nHost: x\r\n\r\n", events, customer)
+		if _, err := deaf.Read(make([]byte, 1024)); err != nil { // the headers
+			t.Fatal(err)
+		}
+		if synctest.Wait(); world.reads.Load() != 1 || memory.Reserved() == 0 {
+			t.Errorf("%d pages were read, and %d bytes reserved, for a client that has received none", world.reads.Load(), memory.Reserved())
+		}
+		waiting := openBound(t, h, apikey.Bind(customer), "")
+		if synctest.Wait(); strings.Contains(waiting.Body.String(), "payments") {
+			t.Error("a page was sent although the budget is full")
+		}
+		deaf.Close()
+		if waiting.want(t, "20:500 21:0"); memory.Reserved() != 0 {
+			t.Errorf("%d bytes are still reserved", memory.Reserved())
 		}
 	})
 }

@@ -20,13 +20,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 const (
@@ -48,8 +47,8 @@ const (
 	// idlePause is the pause after each block while there are no clients.
 	idlePause = 200 * time.Millisecond
 	// maxBoundReads limits concurrent reads for clients with bound keys, so that database connections remain
-	// available for the pages and the API. All other clients share maxUnboundReads, so customers never queue
-	// behind them.
+	// available for the pages and the API. One key can use only one of them. All other clients share
+	// maxUnboundReads, so customers never queue behind them.
 	maxBoundReads   = 2
 	maxUnboundReads = 1
 	// retryDelay is the pause after a failed query.
@@ -75,17 +74,19 @@ type Options struct {
 	Address                   func(*http.Request) string
 	// Refuse writes an error response.
 	Refuse func(w http.ResponseWriter, status int, detail string)
+	// Memory bounds the memory of payments that clients have not read yet. If it is nil, there is no bound.
+	Memory *budget.Budget
 	Log    *slog.Logger
 }
 
 // Hub is an http.Handler that streams new blocks.
 type Hub struct {
 	o            Options
-	ended        chan struct{}       // closed when Run has ended
-	viewers      atomic.Int64        // number of connected clients
-	boundViewers atomic.Int64        // number of those clients whose key is bound to accounts
-	boundReads   *semaphore.Weighted // see maxBoundReads
-	unboundReads *semaphore.Weighted // see maxUnboundReads
+	ended        chan struct{} // closed when Run has ended
+	viewers      atomic.Int64  // number of connected clients
+	boundViewers atomic.Int64  // number of those clients whose key is bound to accounts
+	boundReads   *limit.Limit  // see maxBoundReads
+	unboundReads *limit.Limit  // see maxUnboundReads
 
 	streams *limit.Limit
 	tail    atomic.Pointer[broadcast] // the newest broadcast, from which a new client continues; only Run changes it
@@ -107,7 +108,7 @@ type broadcast struct {
 func New(o Options) *Hub {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
 	h := &Hub{o: o, ended: make(chan struct{}), streams: limit.New(o.MaxStreams, o.MaxPerAddress),
-		boundReads: semaphore.NewWeighted(maxBoundReads), unboundReads: semaphore.NewWeighted(maxUnboundReads)}
+		boundReads: limit.New(maxBoundReads, 1), unboundReads: limit.New(maxUnboundReads, 1)}
 	h.tail.Store(&broadcast{ready: make(chan struct{})})
 	return h
 }
@@ -250,12 +251,17 @@ func (h *Hub) add(text []byte, bound boundPart, block uint64) {
 // encode formats an event. A block event has its height as its ID. Other events have no ID, so they do not
 // change the browser's last event ID.
 func encode(event string, id uint64, data any) []byte {
-	b, err := json.Marshal(data)
-	if err != nil {
-		panic("live: marshal event: " + err.Error())
-	}
+	b := marshal(data)
 	if id == 0 {
 		return fmt.Appendf(nil, "event: %s\ndata: %s\n\n", event, b)
 	}
 	return fmt.Appendf(nil, "id: %d\nevent: %s\ndata: %s\n\n", id, event, b)
+}
+
+func marshal(data any) []byte {
+	b, err := json.Marshal(data)
+	if err != nil {
+		panic("live: marshal event: " + err.Error())
+	}
+	return b
 }

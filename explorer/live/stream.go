@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/urlquery"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -36,8 +35,8 @@ type stream struct {
 	ctx        context.Context // the request's context, which ends when its key is revoked or expires
 	w          http.ResponseWriter
 	control    *http.ResponseController
-	reads      *semaphore.Weighted // limits the work that is done for this client alone
-	notifyOnly bool                // block events are Notifications
+	reads      *limit.Limit // limits the work that is done for this client alone
+	notifyOnly bool         // block events are Notifications
 }
 
 // ServeHTTP sends events until the client disconnects or the hub stops.
@@ -137,10 +136,11 @@ func (h *Hub) replay(ctx context.Context, s stream, after, to uint64) bool {
 // The `limited` function reads the database for one client. It limits concurrent reads, because all clients could
 // resume at once, and each client could request a thousand blocks.
 func limited[T any](ctx context.Context, s stream, read func() (T, error)) (result T, err error) {
-	if err := s.reads.Acquire(ctx, 1); err != nil {
-		return result, err
+	release, ok := s.reads.Acquire(ctx, limit.KeyOf(s.ctx))
+	if !ok {
+		return result, ctx.Err()
 	}
-	defer s.reads.Release(1)
+	defer release()
 	return read()
 }
 

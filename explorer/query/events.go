@@ -30,8 +30,7 @@ func (e Event) PaymentID() string {
 	return paymentID(e.Place, e.Order)
 }
 
-// eventsAt lists the events at one position, in order. It merges the stored events with those that
-// are reconstructed from movements.
+// eventsAt lists the events at one position, in order.
 func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	l := &list{letter: 'e', numbers: []string{"n"}}
 	limit := q.limit(p)
@@ -40,6 +39,17 @@ func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	if after != nil {
 		from = after[0].(int64) + 1
 	}
+	out := &List[Event]{Items: q.eventsFrom(position, from, limit+1), Stamp: q.stamp(q.end())}
+	if len(out.Items) > limit && q.err == nil {
+		out.Items = out.Items[:limit]
+		out.Next = q.next(l, []any{int64(out.Items[limit-1].Order)})
+	}
+	return out
+}
+
+// eventsFrom returns up to `limit` events at one position, starting at an index. It merges the stored events with those
+// that are reconstructed from movements.
+func (q *reading) eventsFrom(position store.Position, from int64, limit int) []Event {
 	place := q.places(position)[position]
 	var hash *crypto.Hash
 	if place.Index != nil {
@@ -49,19 +59,16 @@ func (q *reading) eventsAt(position store.Position, p Page) *List[Event] {
 	stored := all(q, "events", func(scan store.Scanner) (e Event, err error) {
 		err = scan(&e.Order, store.Record(&e.Event))
 		return e, err
-	}, "SELECT n, body FROM events WHERE position = ? AND n >= ? ORDER BY n LIMIT ?", int64(position), from, limit+1)
+	}, "SELECT n, body FROM events WHERE position = ? AND n >= ? ORDER BY n LIMIT ?", int64(position), from, limit)
 	derived := all(q, "movements", scanDerivedEvent, "SELECT "+firstColumns+" FROM movements m WHERE m.position = ? AND m.n >= ? AND "+
-		derivedEvents+" ORDER BY m.n LIMIT ?", int64(position), from, limit+1)
-	out := &List[Event]{Stamp: q.stamp(q.end()), Items: append(stored, derived...)}
-	slices.SortFunc(out.Items, byOrder)
-	if len(out.Items) > limit && q.err == nil {
-		out.Items = out.Items[:limit]
-		out.Next = q.next(l, []any{int64(out.Items[limit-1].Order)})
+		derivedEvents+" ORDER BY m.n LIMIT ?", int64(position), from, limit)
+	events := append(stored, derived...)
+	slices.SortFunc(events, byOrder)
+	events = events[:min(len(events), limit)]
+	for i := range events {
+		events[i].Place, events[i].Hash = place, hash
 	}
-	for i := range out.Items {
-		out.Items[i].Place, out.Items[i].Hash = place, hash
-	}
-	return out
+	return events
 }
 
 func byOrder(a, b Event) int { return int(a.Order) - int(b.Order) }

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/tallystick/tallystick/client/describe"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/visible"
@@ -64,6 +66,11 @@ func (r *Reader) askNode(ctx context.Context, node explorer.Mempool, call func(c
 	}
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
+	release, ok := r.nodeShares.Acquire(ctx)
+	if !ok {
+		return fmt.Errorf("%w: %w", ErrNodeUnavailable, ctx.Err())
+	}
+	defer release()
 	select {
 	case r.nodeCalls <- struct{}{}:
 		defer func() { <-r.nodeCalls }()
@@ -124,6 +131,9 @@ func (r *Reader) StatusOnNode(ctx context.Context, node explorer.Mempool, hash c
 	seen, partial := visible.Body(binding, body, nil)
 	if s.Partial = partial; !partial {
 		s.Body = &seen
+		if err := limit.Memory(ctx).Fit(describe.SentenceCount(seen.Op) * bytesPerAction); err != nil {
+			return nil, err
+		}
 	}
 	return peek(ctx, r, func(q *reading) *TransactionStatus {
 		s.Requested = q.requested(&seen)

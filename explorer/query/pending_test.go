@@ -46,3 +46,17 @@ func TestCallsToAnUnresponsiveNodeAreLimitedAndTimeOut(t *testing.T) {
 		}
 	})
 }
+
+func TestOneKeyCannotTakeAllCallsToTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, node := New(nil, nil), new(silentNode)
+		var callers sync.WaitGroup
+		for range maxNodeCalls {
+			callers.Go(func() { _, _ = r.StatusOnNode(boundTo(t, "alice"), node, crypto.Hash{1}) })
+		}
+		if synctest.Wait(); node.calls.Load() != maxNodeCalls/2 {
+			t.Errorf("%d concurrent calls, want %d", node.calls.Load(), maxNodeCalls/2)
+		}
+		callers.Wait()
+	})
+}

@@ -28,6 +28,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/lru"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 )
@@ -64,7 +65,8 @@ type database interface {
 //
 // Methods return ErrNotFound for a missing object, an *InvalidError for an invalid cursor, limit or
 // filter, a *NotIndexedError if the index is behind, and ErrForbidden or ErrPartial if the request's key does
-// not permit the query. Any other error comes from the database.
+// not permit the query. They return a *budget.FullError if other requests hold the memory that a large
+// result needs (memory.go). Any other error comes from the database.
 type Reader struct {
 	db       database
 	follower Follower // may be nil
@@ -73,7 +75,9 @@ type Reader struct {
 	rewindLimit int // maxRewind, except in tests
 	scanLimit   int // MaxPaymentScan, except in tests
 
-	nodeCalls chan struct{} // a semaphore; see askNode
+	readers    *limit.Shares // of the database's connections
+	nodeCalls  chan struct{} // a semaphore; see askNode
+	nodeShares *limit.Shares // of nodeCalls
 
 	assets *lru.Cache[crypto.Address, AssetRef] // symbols and decimals never change
 
@@ -90,6 +94,7 @@ func New(db *store.Store, follower Follower) *Reader {
 	return &Reader{
 		db: db, follower: follower, now: time.Now, rewindLimit: maxRewind, scanLimit: MaxPaymentScan,
 		assets: lru.NewCache[crypto.Address, AssetRef](cachedAssets), nodeCalls: make(chan struct{}, maxNodeCalls),
+		readers: limit.NewShares(db.Readers()), nodeShares: limit.NewShares(maxNodeCalls),
 	}
 }
 

@@ -43,6 +43,11 @@ func view[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T,
 func peek[T any](ctx context.Context, r *Reader, build func(*reading) T) (out T, err error) {
 	s, ok := ctx.Value(snapshotKey{}).(*snapshot)
 	if !ok {
+		release, admitted := r.readers.Acquire(ctx)
+		if !admitted {
+			return out, ctx.Err()
+		}
+		defer release()
 		s = &snapshot{v: r.db}
 	}
 	q := &reading{Reader: r, snapshot: s, ctx: ctx}

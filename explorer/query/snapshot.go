@@ -51,10 +51,17 @@ func (r *Reader) Together(ctx context.Context, f func(context.Context) error) er
 	if r.follower != nil {
 		head = r.follower.Head()
 	}
-	read := func(v store.Read) error {
-		return f(context.WithValue(ctx, snapshotKey{}, &snapshot{v: v, head: head}))
+	read := func() error {
+		release, ok := r.readers.Acquire(ctx)
+		if !ok {
+			return ctx.Err()
+		}
+		defer release()
+		return r.db.View(ctx, func(v store.Read) error {
+			return f(context.WithValue(ctx, snapshotKey{}, &snapshot{v: v, head: head}))
+		})
 	}
-	err := r.db.View(ctx, read)
+	err := read()
 	if behind, ok := errors.AsType[*NotIndexedError](err); !ok || behind.Tip.Height >= uint64(head) || r.follower.Problem() != "" {
 		return err
 	}
@@ -63,7 +70,7 @@ func (r *Reader) Together(ctx context.Context, f func(context.Context) error) er
 	if r.db.Wait(wait, head) != nil {
 		return err
 	}
-	return r.db.View(ctx, read)
+	return read()
 }
 
 // AsOf returns the newest indexed block. Queries in the same Together call also reflect this block, unless the

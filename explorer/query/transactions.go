@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/store"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -275,6 +276,11 @@ func (r *Reader) Transaction(ctx context.Context, hash crypto.Hash) (*Transactio
 			d.Body = decodeBody(net, d.Sender, d.Raw)
 		}
 		if q.restrictDetail(d); !d.Partial {
+			// A stranger must not learn from a refusal that the transaction exists. Until here, the number of
+			// database connections bounds the memory.
+			if q.err == nil {
+				q.fail(limit.Memory(ctx).Fit(len(d.Raw) * bytesPerRawByte))
+			}
 			d.EventList = q.eventsAt(position, Page{Limit: MaxEvents, Ascending: true}).Items
 		}
 		if d.Code != 0 {
@@ -342,19 +348,27 @@ func (r *Reader) AllEvents(ctx context.Context, t *TransactionDetail) ([]Event, 
 	if uint64(len(t.EventList)) == t.Events {
 		return t.EventList, nil
 	}
-	return view(ctx, r, func(q *reading) (events []Event) {
+	if err := t.ReserveEvents(ctx); err != nil {
+		return nil, err
+	}
+	return view(ctx, r, func(q *reading) []Event {
 		if t.Partial {
 			seen := partialViews(q, []Place{t.Place})[t.position()]
 			return t.placed(q.ownEvents(seen.of, allEvents))
 		}
-		for p := (Page{Limit: MaxLimit}); ; {
-			part := q.eventsAt(store.Position(t.position()), p)
-			if events = append(events, part.Items...); part.Next == nil {
-				return events
-			}
-			p.Cursor = *part.Next
-		}
+		return q.eventsFrom(store.Position(t.position()), 0, int(t.Events))
 	})
+}
+
+// EventRange returns the events from index `start` to before `end` of a transaction that the request's key sees in full.
+func (r *Reader) EventRange(ctx context.Context, t *TransactionDetail, start, end int) ([]Event, error) {
+	switch {
+	case t.Partial:
+		return nil, ErrPartial
+	case end <= len(t.EventList):
+		return t.EventList[start:end], nil
+	}
+	return view(ctx, r, func(q *reading) []Event { return q.eventsFrom(store.Position(t.position()), int64(start), end-start) })
 }
 
 // BlockEvents lists the block-level events, which belong to no transaction. Height 0 has the genesis events.

@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/gzhttp"
 
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/limit"
 )
 
 // SendTimeout is how long a client has to read a buffered response.
@@ -35,10 +36,11 @@ type buffered struct {
 	body   *bytes.Buffer
 	status int
 	write  func(io.Writer) error // writes the body
+	lazy   bool                  // write has its own data, whose size is unknown
 }
 
 // SetBody implements api.LazyResponse.
-func (b *buffered) SetBody(write func(io.Writer) error) { b.write = write }
+func (b *buffered) SetBody(write func(io.Writer) error) { b.write, b.lazy = write, true }
 
 // measuring hashes and counts the bytes of a body.
 type measuring struct {
@@ -90,6 +92,13 @@ func Buffered(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	}}
 	next.ServeHTTP(b, r)
 	b.WriteHeader(http.StatusOK) // unless next has set a status
+	if !b.lazy {
+		if err := limit.KeepMemory(r.Context(), body.Cap()); err != nil {
+			w.Header().Set("Retry-After", api.RetryBusy)
+			api.Problem(w, http.StatusServiceUnavailable, err.Error()+"; try again shortly")
+			return
+		}
+	}
 	head, measured := w.Header(), measuring{Hash: sha256.New()}
 	if err := b.write(&measured); err != nil {
 		api.Problem(w, http.StatusInternalServerError, "cannot encode the response: "+err.Error())

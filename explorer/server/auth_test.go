@@ -65,6 +65,7 @@ func newGate(t *testing.T, o Options, keys ...apikey.Key) protected {
 func gate(o Options) *Server {
 	o.TrustedProxies = func() []netip.Prefix { return nil }
 	s := &Server{o: o, pages: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), requests: limit.New(1, 1)}
+	s.requestShares = limit.NewShares(1)
 	s.enableKeys()
 	return s
 }

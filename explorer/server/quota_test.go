@@ -1,7 +1,9 @@
 package server
 
 import (
+	"context"
 	"net/http"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -81,4 +83,39 @@ func TestConcurrentExportsAreLimitedPerAPIKey(t *testing.T) {
 			t.Errorf("another export from a second address: status %d", response.StatusCode)
 		}
 	})
+}
+
+// The busy keys keep as many requests open as the server lets them. All keys share one address.
+func TestBusyKeysLeaveReadersAndRequestSlotsForOtherKeys(t *testing.T) {
+	for name, tc := range map[string]struct{ busy, others []string }{
+		"a customer":    {[]string{"alice"}, []string{"bob", "staff"}},
+		"staff":         {[]string{"staff"}, []string{"bob", "auditor"}},
+		"two customers": {[]string{"alice", "bob"}, []string{"staff"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newProtected(t, Options{}, testKey("staff"), testKey("auditor"), testKey("alice", "alice"), testKey("bob", "bob"))
+				finish := make(chan struct{})
+				p.pages = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+					_ = p.o.Queries.Together(r.Context(), func(context.Context) error { <-finish; return nil })
+				})
+				var requests sync.WaitGroup
+				for _, key := range tc.busy {
+					for range 32 {
+						requests.Go(func() { ask(p, http.MethodGet, "/", bearer(key)...) })
+					}
+				}
+				synctest.Wait()
+				start := time.Now()
+				for _, key := range tc.others {
+					p.expect(http.StatusOK, statusPath, bearer(key)...)
+				}
+				if waited := time.Since(start); waited > 0 {
+					t.Errorf("the other keys waited for %s", waited)
+				}
+				close(finish)
+				requests.Wait()
+			})
+		})
+	}
 }

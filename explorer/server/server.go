@@ -29,6 +29,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/signin"
 	"github.com/tallystick/tallystick/explorer/web"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
@@ -40,6 +41,8 @@ type Options struct {
 	// Mempool supplies pending transactions. If it is nil, the node counts as unavailable.
 	Mempool explorer.Mempool
 	Limits  Limits
+	// Memory bounds the memory of large answers. An embedded explorer shares its node's. If it is nil, the server has its own.
+	Memory *budget.Budget
 	// TrustedProxies returns the networks whose X-Forwarded-For header is trusted; nil trusts none. It
 	// is called concurrently, and its result can change over time.
 	TrustedProxies func() []netip.Prefix
@@ -117,6 +120,7 @@ type Server struct {
 	connectionQuota, streamQuota, exportQuota *apikey.Quota
 
 	requests, exports *limit.Limit
+	requestShares     *limit.Shares
 }
 
 // New returns a server. Call Serve to start it.
@@ -125,14 +129,15 @@ func New(o Options) *Server {
 	if o.TrustedProxies == nil {
 		o.TrustedProxies = func() []netip.Prefix { return nil }
 	}
-	o.Limits = o.Limits.withDefaults()
+	o.Limits, o.Memory = o.Limits.withDefaults(), cmp.Or(o.Memory, budget.New(budget.DefaultBytes))
 	s := &Server{o: o, requests: limit.New(o.Limits.Concurrent, o.Limits.AddressConcurrent), exports: limit.New(o.Limits.Exports, o.Limits.AddressExports)}
+	s.requestShares = limit.NewShares(o.Limits.Concurrent)
 	if o.Limits.Rate > 0 {
 		s.limits = ratelimit.NewLimits(o.Limits.Rate, o.Limits.Burst)
 	}
 	s.hub = live.New(live.Options{
 		Queries: o.Queries, MaxStreams: o.Limits.Streams, MaxPerAddress: o.Limits.AddressStreams,
-		Address: s.addressOf, Refuse: api.Problem, Log: o.Log,
+		Address: s.addressOf, Refuse: api.Problem, Memory: o.Memory, Log: o.Log,
 	})
 	s.api = api.New(api.Options{
 		Queries: o.Queries, Proofs: o.Proofs, Mempool: o.Mempool, Events: s.hub, Version: o.Version, BasePath: o.BasePath, Log: o.Log,
@@ -210,9 +215,14 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // route serves a request that has passed authentication and the rate limit.
 func (s *Server) route(w http.ResponseWriter, r *http.Request, isAPI bool) {
-	switch {
-	case r.URL.Path == eventsPath:
+	if r.URL.Path == eventsPath {
 		s.api.ServeHTTP(w, r)
+		return
+	}
+	memory := s.o.Memory.For(apikey.FromContext(r.Context()))
+	defer memory.Release()
+	r = r.WithContext(limit.WithMemory(r.Context(), &memory))
+	switch {
 	case isAPI && isDownload(r.URL.Path):
 		s.export(w, r, s.api)
 	case web.IsExport(r):
@@ -228,12 +238,16 @@ func isDownload(path string) bool {
 }
 
 // serveBuffered serves a page or an ordinary API request. The request holds its slot until the client has read
-// the response or respond.SendTimeout expires. This limits how many responses are buffered in memory. The per-address
-// limit keeps one client from taking every slot.
+// the response or respond.SendTimeout expires. This limits how many responses are buffered in memory. The limits per
+// key and per address keep one client from taking every slot.
 func (s *Server) serveBuffered(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	release, ok := s.requests.Acquire(ctx, s.addressOf(r))
+	release, ok := s.requestShares.Acquire(ctx)
+	if ok {
+		defer release()
+		release, ok = s.requests.Acquire(ctx, s.addressOf(r))
+	}
 	if !ok {
 		api.Problem(w, http.StatusServiceUnavailable, "too many concurrent requests; try again later")
 		return
@@ -271,9 +285,10 @@ func (s *Server) export(w http.ResponseWriter, r *http.Request, next http.Handle
 	next.ServeHTTP(w, s.withNames(r))
 }
 
-// addressOf returns the client's address, which is the key for the per-address limits.
+// addressOf identifies the client for the per-address limits. Each API key at an address counts separately, because
+// customers and staff can share a gateway.
 func (s *Server) addressOf(r *http.Request) string {
-	return ratelimit.AddressOf(r, s.o.TrustedProxies()).String()
+	return ratelimit.AddressOf(r, s.o.TrustedProxies()).String() + limit.KeyOf(r.Context())
 }
 
 // eventsPath is the path of the live updates.

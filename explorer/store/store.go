@@ -153,3 +153,6 @@ func (s *Store) Name() string { return s.name }
 
 // Kind returns "sqlite" or "postgres".
 func (s *Store) Kind() string { return s.d.name }
+
+// Readers returns the number of queries that can run at once.
+func (*Store) Readers() int { return readers }

@@ -150,12 +150,13 @@ const effectRows = 100
 
 type transactionData struct {
 	*query.TransactionDetail
-	Effects      []query.Event   // all events; EventList has only the first query.MaxEvents
+	Effects      []query.Event   // all events, or only those of Window; see readEffects
+	skipped      int             // the number of events before Effects
 	Encoding     string          // describes the envelope type
 	NonceUnspent bool            // the transaction did not spend its nonce
 	Provable     bool            // the next block, whose header commits to the result, is indexed
 	own          *apikey.Binding // the customer's accounts; nil for staff
-	Window       window          // of Effects or, if the transaction was refused, of the requested actions
+	Window       window          // of the events or, if the transaction was refused, of the requested actions
 	Legs         []ledger.Leg    // the payments made or requested; nil if there are other movements too
 	Asset        query.AssetRef  // of a batch's first leg; its symbol is empty if the asset is unknown
 	decodedBytes int             // limits the result of Pretty
@@ -227,27 +228,48 @@ func (s *site) transaction(r *http.Request) (*view, error) {
 	if err != nil {
 		return nil, err
 	}
-	effects, effectsErr := s.q.AllEvents(r.Context(), t)
 	status, err := s.q.Status(r.Context())
-	if err := cmp.Or(effectsErr, err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	d := &transactionData{own: apikey.BindingOf(r.Context()), TransactionDetail: t, NonceUnspent: !ledger.Code(t.Code).SpendsNonce()}
-	d.Effects, d.Provable = effects, status.Height > t.Height
-	if d.Legs = legsOf(t, effects); len(d.Legs) > 1 {
-		if d.Asset, err = s.q.AssetRef(r.Context(), d.Legs[0].Asset); err != nil && !errors.Is(err, query.ErrNotFound) {
-			return nil, err
-		}
-	}
-	sentences := len(effects)
+	sentences := int(t.Events)
 	if t.Code != 0 && t.Body != nil {
 		sentences = describe.SentenceCount(t.Body.Op)
 	}
 	d.Window, d.decodedBytes = windowOf(r, sentences, effectRows), fitted(r.Context(), maxDecoded)
+	d.Provable = status.Height > t.Height
+	if err := s.readEffects(r, d); err != nil {
+		return nil, err
+	}
+	if len(d.Legs) > 1 {
+		if d.Asset, err = s.q.AssetRef(r.Context(), d.Legs[0].Asset); err != nil && !errors.Is(err, query.ErrNotFound) {
+			return nil, err
+		}
+	}
 	d.Encoding = map[string]string{
 		"native": "Native envelope, type 0x54", "legacy": "Ethereum transaction with EIP-155 protection", "dynamicFee": "Ethereum transaction, type 0x02",
 	}[t.Envelope]
 	return &view{name: "transaction", Title: "Transaction " + t.Hash.String()[:10] + "…", Nav: "transactions", Data: d}, nil
+}
+
+// readEffects sets Effects and Legs. The body of a transfer has its legs, so its page reads only the events that it shows.
+func (s *site) readEffects(r *http.Request, d *transactionData) (err error) {
+	t := d.TransactionDetail
+	isTransfer := t.Kind == ledger.KindTransfer.String() || t.Kind == ledger.KindTransferFrom.String()
+	if isTransfer && t.Events > query.MaxEvents && t.Body != nil && !isComplete(r) {
+		d.Legs, d.skipped = describe.Legs(t.Body.Op), d.Window.Start
+		d.Effects, err = s.q.EventRange(r.Context(), t, d.Window.Start, d.Window.End)
+		return err
+	}
+	d.Effects, err = s.q.AllEvents(r.Context(), t)
+	d.Legs = legsOf(t, d.Effects)
+	return err
+}
+
+// ShownEffects returns the events of Window.
+func (d *transactionData) ShownEffects() []query.Event {
+	return d.Effects[d.Window.Start-d.skipped : d.Window.End-d.skipped]
 }
 
 // requested describes a page of the legs or actions that a transaction asked for.

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/client/proof"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -24,6 +25,8 @@ const (
 	// maxPrintableGenesisBytes is the size of a genesis document above which a proof is not even compressed. Such a
 	// document lists too many addresses to fit in maxProofCodes.
 	maxPrintableGenesisBytes = 4 << 20
+	// printedEffectBytes estimates the memory of each effect while a complete receipt is sent.
+	printedEffectBytes = 3 << 9
 )
 
 type proofData struct {
@@ -50,6 +53,9 @@ func (s *site) proof(r *http.Request) (*view, error) {
 	t := v.Data.(*transactionData)
 	if s.proofs == nil {
 		return nil, &clientError{http.StatusConflict, "Receipt proofs are not available on this explorer."}
+	}
+	if err := t.ReserveEvents(r.Context()); err != nil {
+		return nil, err
 	}
 	p, err := explorer.Prove(r.Context(), s.proofs, explorer.Prover.FullReceiptProof, t.Hash, ledger.Height(t.Height))
 	switch {
@@ -79,11 +85,14 @@ func (s *site) proof(r *http.Request) (*view, error) {
 		codes = proof.Codes(file.content)
 	}
 	d.Count = len(codes)
-	limit := fitted(r.Context(), pageProofCodes)
+	maxCodes := fitted(r.Context(), pageProofCodes)
 	if isComplete(r) {
-		limit, t.Window = maxProofCodes, window{End: t.Window.Count, Count: t.Window.Count}
+		maxCodes, t.Window = maxProofCodes, window{End: t.Window.Count, Count: t.Window.Count}
+		if err := limit.KeepMemory(r.Context(), t.Window.Count*printedEffectBytes); err != nil {
+			return nil, err
+		}
 	}
-	if len(codes) <= limit {
+	if len(codes) <= maxCodes {
 		for i, code := range codes {
 			d.Codes = append(d.Codes, qrCode(code, fmt.Sprintf("QR code %d of %d", i+1, len(codes)), qr.L))
 		}

@@ -29,8 +29,10 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/api"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/explorer/query"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // Policy is the content security policy of every page.
@@ -198,7 +200,11 @@ func (s *site) page(f handler) http.Handler {
 // respond sends the handler's page, or an error page if the handler fails. Its result is that of site.write.
 func (s *site) respond(w http.ResponseWriter, r *http.Request, f handler) (sent bool) {
 	status := http.StatusOK
-	v, err := f(r)
+	var v *view
+	err := limit.Memory(r.Context()).Do(r.Context(), budget.Patience, func() (err error) {
+		v, err = f(r)
+		return err
+	})
 	if err != nil {
 		status, v = s.failure(r, err)
 		if status == http.StatusServiceUnavailable {
@@ -218,6 +224,7 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 	var invalid *query.InvalidError
 	var behind *query.NotIndexedError
 	var absent *notFoundError
+	var full *budget.FullError
 	errorPage := func(code int, title, reason string) (int, *view) {
 		return code, &view{name: "error", Title: title, Data: map[string]any{"Code": code, "Reason": reason}}
 	}
@@ -231,6 +238,8 @@ func (s *site) failure(r *http.Request, err error) (int, *view) {
 		return errorPage(http.StatusBadRequest, "Cannot show this page", invalidParam(invalid.Field, invalid.Reason).Error())
 	case errors.As(err, &behind):
 		return errorPage(http.StatusServiceUnavailable, "Not indexed yet", "This page would be out of date, because "+behind.Error()+". Try again later.")
+	case errors.As(err, &full):
+		return errorPage(http.StatusServiceUnavailable, "The explorer is busy", "This page cannot be shown now, because "+full.Error()+". Try again in a moment.")
 	case errors.As(err, &absent):
 		code, v := errorPage(http.StatusNotFound, "Not found in the index", absent.reason(r))
 		if v.status = absent.status; isCustomer(r) {

@@ -25,6 +25,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/accesslog"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -49,6 +50,7 @@ type Server struct {
 	o              Options
 	RPC            *rpc.Server    // nil before SetBackend
 	AccessLog      *accesslog.Log // nil if it is turned off; the caller must close it once no server uses it
+	Memory         *budget.Budget // of the answers of JSON-RPC and the explorer; nil before SetBackend
 	calls, metrics endpoint
 	certificate    atomic.Pointer[tls.Certificate] // nil for plain HTTP
 	reloadFailed   prometheus.Gauge
@@ -102,10 +104,11 @@ func (s *Server) SetBackend(b rpc.Backend) (err error) {
 	keys := KeySetting{s.o.Home, "rpc", c.KeysFile}
 	keys.ReportLost(s.o.Log)
 	s.access.KeysRequired = keys.Remember(s.o.Log)
+	s.Memory = budget.New(budget.DefaultBytes)
 	s.RPC, err = rpc.NewServer(b, jsonrpc.Options{
 		Access: s.access, MaxBodyBytes: c.MaxBodyBytes, MaxBatch: c.MaxBatch, MaxWaiting: c.MaxWaiting, MaxConcurrent: c.MaxConcurrent,
 		MaxConnections: ratelimit.Connections(c.MaxConnections), MaxSubscriptions: c.MaxSubscriptions, MaxConnectionSubscriptions: c.MaxConnectionSubscriptions,
-		WaitTimeout: c.WaitTimeout, ReadTimeout: c.ReadTimeout,
+		WaitTimeout: c.WaitTimeout, ReadTimeout: c.ReadTimeout, Memory: s.Memory,
 		Logger: s.o.Log.With("module", "rpc"), AccessLog: s.AccessLog, Metrics: s.o.Registry, Version: s.o.Version,
 	})
 	return err

@@ -33,6 +33,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/prune"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
 
@@ -52,6 +53,7 @@ type Options struct {
 	Config         config.Config
 	Home           nodehome.Dir
 	Source         explorer.Source
+	Memory         *budget.Budget // shared with JSON-RPC
 	TrustedProxies func() []netip.Prefix
 	Reloaded       <-chan config.Config // delivers reloaded settings, of which only the key files apply
 	Version        string

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/api/backend"
 	"github.com/tallystick/tallystick/node/setup/genesis"
@@ -22,12 +23,12 @@ type nodeSource struct {
 	*backend.Backend // provides Network and WaitHeight
 	chain            *replay.Source
 	genesis          *genesis.Document
-	proving          chan struct{} // a semaphore that allows one receipt proof at a time
+	proving          *limit.Limit // allows one receipt proof at a time; API keys take turns
 }
 
 // NewSource returns the source for an embedded explorer.
 func NewSource(b *backend.Backend, chain *replay.Source, g *genesis.Document) explorer.Source {
-	return &nodeSource{b, chain, g, make(chan struct{}, 1)}
+	return &nodeSource{b, chain, g, limit.New(1, 1)}
 }
 
 func (s *nodeSource) Height(context.Context) (ledger.Height, error) {
@@ -107,12 +108,11 @@ func (s *nodeSource) Pruned(_ context.Context, height ledger.Height) (bool, erro
 }
 
 func proveInTurn[T any](ctx context.Context, s *nodeSource, hash crypto.Hash, prove func(crypto.Hash) (*T, error)) (*T, error) {
-	select {
-	case s.proving <- struct{}{}:
-		defer func() { <-s.proving }()
-	case <-ctx.Done():
+	release, ok := s.proving.Acquire(ctx, limit.KeyOf(ctx))
+	if !ok {
 		return nil, ctx.Err()
 	}
+	defer release()
 	p, err := prove(hash)
 	var early *native.NotYetProvableError
 	switch {
