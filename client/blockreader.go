@@ -61,11 +61,18 @@ func newBlockReader[T any](c *Client, method string, single func(context.Context
 
 // Read returns the block at a height. It may read ahead as far as the height `last`, which should exist.
 func (r *BlockReader[T]) Read(ctx context.Context, height, last ledger.Height) (*T, error) {
-	var block *T
-	if json.Unmarshal(r.take(ctx, height, last), &block) == nil && block != nil && r.complete(block) {
+	if block := r.Batched(ctx, height, last); block != nil && r.complete(block) {
 		return block, nil
 	}
 	return r.single(ctx, height)
+}
+
+// Batched is like Read, but returns only the block's first part, or nil if no batch supplies it.
+func (r *BlockReader[T]) Batched(ctx context.Context, height, last ledger.Height) (firstPart *T) {
+	if json.Unmarshal(r.take(ctx, height, last), &firstPart) != nil {
+		return nil
+	}
+	return firstPart
 }
 
 // take returns the first part of a block, or nil if no batch supplies it.

@@ -45,7 +45,7 @@ func FromHeader(c *wire.BlockContents) (*Block, error) {
 }
 
 // FromContents converts a JSON-RPC block. It recovers the signers itself, in parallel, instead of
-// trusting the node.
+// trusting the node. It removes the transactions' events from c, so that a large block is not in memory twice.
 func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	out, err := FromHeader(c)
 	if err != nil {
@@ -57,6 +57,7 @@ func FromContents(net *ledger.Network, c *wire.BlockContents) (*Block, error) {
 	for i, tx := range c.Transactions {
 		out.Txs[i], _ = ledger.Decode(net, tx.Raw) // a block can contain malformed transactions
 		out.Results[i] = ledger.TxResult{Code: ledger.Code(tx.Code), BodyHash: tx.BodyHash, Events: FromEvents(tx.Events)}
+		c.Transactions[i].Events = nil
 	}
 	recoverAll(out.Txs)
 	return out, nil

@@ -41,6 +41,17 @@ type Source interface {
 	Mempool
 }
 
+type readingAheadKey struct{}
+
+// ReadingAhead marks a call of Source.Block that overlaps with calls for earlier blocks. The source may then fail
+// instead of reading a large block, which the caller must request again without the mark.
+func ReadingAhead(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readingAheadKey{}, true)
+}
+
+// IsReadingAhead reports whether ctx comes from ReadingAhead.
+func IsReadingAhead(ctx context.Context) bool { return ctx.Value(readingAheadKey{}) != nil }
+
 // ErrPruned means that the source no longer retains the block.
 var ErrPruned = errors.New("the block has been pruned")
 
@@ -101,8 +112,8 @@ type Proof struct {
 	Proof []byte
 }
 
-// memoryLimit is the soft limit for the Go runtime. SQLite's caches do not count towards this limit. Even with
-// those caches, the process stays below 200 MB.
+// memoryLimit is the soft limit for the Go runtime. SQLite's caches do not count towards this limit. The largest
+// blocks exceed it; docs/reference/performance.md has the measured peaks.
 const memoryLimit = 84 << 20
 
 // LimitMemory sets the Go runtime's memory limit, unless GOMEMLIMIT is set. Call it only in a

@@ -339,9 +339,10 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 	total := 0
 	size := uint64(0)
 	full := false
-	var last *explorer.Block
+	var height ledger.Height
 	for f != nil {
-		last = f.block
+		last := f.block
+		height = last.Height
 		if err := x.write(ctx, s, last); err != nil {
 			return err
 		}
@@ -361,13 +362,13 @@ func (x *Index) batch(ctx context.Context, s *state, prefetch *prefetcher, f *fe
 			f = prefetch.await(maxCommitDelay - time.Since(started))
 		}
 	}
-	if err := s.commit(ctx, last.Height); err != nil {
+	if err := s.commit(ctx, height); err != nil {
 		return err
 	}
 	x.problem.Store(nil)
-	x.metrics.committed(last.Height, x.Head(), blocks, txs, time.Since(started))
+	x.metrics.committed(height, x.Head(), blocks, txs, time.Since(started))
 	if full {
-		x.o.Logger.Info("indexing", "height", last.Height, "of", x.Head(), "transactions", txs)
+		x.o.Logger.Info("indexing", "height", height, "of", x.Head(), "transactions", txs)
 	}
 	return nil
 }

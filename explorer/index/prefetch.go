@@ -3,6 +3,7 @@ package index
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -15,9 +16,9 @@ import (
 // Limits on reading ahead.
 const (
 	prefetchBlocks = 512
-	prefetchBytes  = 8 << 20 // total stored size of buffered blocks; a larger block is buffered alone
+	prefetchBytes  = 8 << 20 // total weight of buffered blocks; a larger block is buffered alone
 	inFlightBytes  = 1 << 20 // estimated total size of concurrent requests
-	eventBytes     = 256     // counted for each block-level event, which the stored size omits
+	eventBytes     = 320     // the memory of a decoded event
 )
 
 // prefetcher fetches blocks in order, before the index needs them.
@@ -38,6 +39,12 @@ func work(b *explorer.Block) (events int) {
 		events += max(len(b.Results[i].Events), 1)
 	}
 	return events + len(b.Events)
+}
+
+// weight estimates the memory of a block. Its stored size omits the events, which take fifteen times as much in a batch
+// of conversions. That size is taken to cover each transaction's first event.
+func weight(b *explorer.Block) int64 {
+	return min(int64(b.SizeBytes)+eventBytes*int64(work(b)-len(b.Results))+1, prefetchBytes)
 }
 
 func (x *Index) newPrefetcher(ctx context.Context, next ledger.Height) *prefetcher {
@@ -66,7 +73,7 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 			return ctx.Err()
 		case err != nil && alone:
 			return sourceError(fmt.Errorf("read block %d: %w", next, err))
-		case err != nil: // the source may be overloaded: retry this block alone
+		case err != nil: // the source may be overloaded, or the block large: retry it alone
 			width.failed()
 			requests.reset(next)
 			continue
@@ -87,7 +94,7 @@ func (f *prefetcher) run(ctx context.Context, src explorer.Source, next ledger.H
 		if uint64(next) > head.Load() {
 			head.Store(uint64(next))
 		}
-		got := &fetched{b, min(int64(b.SizeBytes)+eventBytes*int64(len(b.Events))+1, prefetchBytes)}
+		got := &fetched{b, weight(b)}
 		width.received(got.weight)
 		if err := f.memory.Acquire(ctx, got.weight); err != nil {
 			return err
@@ -167,6 +174,9 @@ func (a *blockRequests) fill(ctx context.Context, head ledger.Height, width int)
 	for len(a.inFlight) == 0 || len(a.inFlight) < width && a.next <= head {
 		ctx, height := a.ctx, a.next
 		q := &blockRequest{overlapped: len(a.inFlight) > 0, ended: make(chan struct{})}
+		if q.overlapped {
+			ctx = explorer.ReadingAhead(ctx)
+		}
 		go func() {
 			defer close(q.ended)
 			q.err = recovered(func() (err error) {
@@ -183,7 +193,7 @@ func (a *blockRequests) fill(ctx context.Context, head ledger.Height, width int)
 func (a *blockRequests) first() (b *explorer.Block, alone bool, err error) {
 	q := a.inFlight[0]
 	alone = !q.overlapped && len(a.inFlight) == 1
-	a.inFlight = a.inFlight[1:]
+	a.inFlight = slices.Delete(a.inFlight, 0, 1) // which also drops the reference to the block
 	<-q.ended
 	return q.block, alone, q.err
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -179,4 +180,42 @@ type silent struct{ explorer.Source }
 func (silent) Block(ctx context.Context, _ ledger.Height) (*explorer.Block, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
+}
+
+// converting is a block source whose blocks after the 40th are small in storage, but have very many events. Like a
+// remote node, it supplies those only to a caller that is not reading ahead.
+type converting struct {
+	explorer.Source
+	events []ledger.Event
+	large  atomic.Int32 // the number of such blocks that it has supplied
+}
+
+func (c *converting) Block(ctx context.Context, height ledger.Height) (*explorer.Block, error) {
+	b := &explorer.Block{ExecutedBlock: ledger.ExecutedBlock{Height: height}, SizeBytes: 1000}
+	if height > 40 {
+		if explorer.IsReadingAhead(ctx) {
+			return nil, errors.New("too large")
+		}
+		c.large.Add(1)
+		b.Results = []ledger.TxResult{{Events: c.events}}
+	}
+	return b, nil
+}
+
+func TestAtMostTwoBlocksOfBatchesAreInMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		src := &converting{events: make([]ledger.Event, 3*3*ledger.MaxLegs)}
+		x := New(nil, src, Options{AtOnce: 8})
+		x.head.Store(100)
+		ctx, cancel := context.WithCancel(t.Context())
+		f := x.newPrefetcher(ctx, 1)
+		for range 40 {
+			f.release(<-f.blocks)
+		}
+		if synctest.Wait(); src.large.Load() != 2 {
+			t.Errorf("%d large blocks were fetched before the first was indexed", src.large.Load())
+		}
+		cancel()
+		f.wait()
+	})
 }

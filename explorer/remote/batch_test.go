@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/ledger"
 )
 
@@ -49,5 +50,29 @@ func TestSmallBlocksDoNotCostARequestEach(t *testing.T) {
 	}
 	if n := requests.Load(); n > 10 {
 		t.Errorf("%d requests for %d blocks", n, height)
+	}
+}
+
+func TestOnlyTheFirstPartOfALargeBlockIsReadAhead(t *testing.T) {
+	var laterParts atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var c call
+		body, _ := io.ReadAll(r.Body)
+		result := `{"networkId":"test","chainId":7077,"height":1}`
+		if json.Unmarshal(body, &c) == nil && c.Method == "ledger_getBlockContents" {
+			if result = `{"block":{"height":1},"next":1}`; string(c.Params[1]) != "0" {
+				result = `{"block":{"height":1}}`
+				laterParts.Add(1)
+			}
+		}
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":%s,"result":%s}`, c.ID, result)
+	}))
+	t.Cleanup(server.Close)
+	s := sourceOf(t, nil, server.URL)
+	if b, err := s.Block(explorer.ReadingAhead(t.Context()), 1); err != errLarge || laterParts.Load() != 0 {
+		t.Errorf("while reading ahead: %v, %v, after %d later parts", b, err, laterParts.Load())
+	}
+	if b, err := s.Block(t.Context(), 1); b == nil || laterParts.Load() != 1 {
+		t.Errorf("alone: %v, %v", b, err)
 	}
 }

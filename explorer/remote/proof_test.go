@@ -45,7 +45,7 @@ func TestRemoteSourceDistinguishesPendingAndPrunedProofsFromNodeFailures(t *test
 	t.Log("full proofs share one copy of the genesis document")
 	answer = `"result":{"genesis":"document"}`
 	copies := map[*byte]bool{}
-	for range concurrentFullProofs + 1 {
+	for range concurrentDownloads + 1 {
 		p, err := source.FullReceiptProof(t.Context(), crypto.Hash{1})
 		if err != nil || p.Genesis != "document" {
 			t.Fatal(p, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/explorer"
 	"github.com/tallystick/tallystick/explorer/index"
+	"github.com/tallystick/tallystick/explorer/limit"
 	"github.com/tallystick/tallystick/internal/awake"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -24,8 +25,8 @@ const (
 	pollInterval = time.Second
 	// resubscribeDelay is the pause before a failed subscription is retried.
 	resubscribeDelay = 5 * time.Second
-	// concurrentFullProofs limits the downloads of full proofs, each of which decodes the genesis document.
-	concurrentFullProofs = 2
+	// concurrentDownloads limits the downloads for requests that decode the genesis document or a whole block.
+	concurrentDownloads = 2
 )
 
 // ErrBoundKey means that a node denies whole blocks to the explorer's API key.
@@ -36,7 +37,7 @@ type Source struct {
 	nodes  *client.Client
 	blocks *client.BlockReader[wire.BlockContents]
 
-	fetching chan struct{} // has an element for each download of a full proof
+	fetching *limit.Limit // of concurrentDownloads; API keys take turns
 
 	mu       sync.Mutex
 	genesis  string        // the document in the latest full proof, which its readers share; guarded by mu
@@ -46,7 +47,7 @@ type Source struct {
 
 // New returns a source that reads from nodes. The caller must close nodes.
 func New(nodes *client.Client) *Source {
-	return &Source{nodes: nodes, blocks: nodes.ContentsReader(), fetching: make(chan struct{}, concurrentFullProofs), advanced: make(chan struct{})}
+	return &Source{nodes: nodes, blocks: nodes.ContentsReader(), fetching: limit.New(concurrentDownloads, concurrentDownloads), advanced: make(chan struct{})}
 }
 
 // Network implements explorer.Source.
@@ -148,7 +149,7 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 			return b, err
 		}
 	}
-	contents, err := s.blocks.Read(ctx, height, head)
+	contents, err := s.contents(ctx, height, head)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return nil, fmt.Errorf("%w: %w", explorer.ErrPruned, err)
 	}
@@ -166,6 +167,23 @@ func (s *Source) Block(ctx context.Context, height ledger.Height) (*explorer.Blo
 		awake.Sleep(ctx, pollInterval)
 	}
 	return nil, nil
+}
+
+var errLarge = errors.New("the block is too large to read ahead")
+
+// contents reads a block. While the caller is reading ahead, it reads at most one part, because a whole block of batches
+// takes 60 MiB.
+func (s *Source) contents(ctx context.Context, height, head ledger.Height) (part *wire.BlockContents, err error) {
+	if !explorer.IsReadingAhead(ctx) {
+		return s.blocks.Read(ctx, height, head)
+	}
+	if part = s.blocks.Batched(ctx, height, head); part == nil {
+		part, err = s.nodes.ContentsPart(ctx, height, 0)
+	}
+	if err == nil && part.Next != nil {
+		return nil, errLarge
+	}
+	return part, err
 }
 
 // blockError adds the cause to an error in reading a block, if a node did respond.
@@ -229,12 +247,11 @@ func (s *Source) ReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.Rece
 
 // FullReceiptProof implements explorer.Source, with the same errors as ReceiptProof.
 func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.FullReceiptProof, error) {
-	select {
-	case s.fetching <- struct{}{}:
-		defer func() { <-s.fetching }()
-	case <-ctx.Done():
+	release, ok := s.fetching.Acquire(ctx, limit.KeyOf(ctx))
+	if !ok {
 		return nil, ctx.Err()
 	}
+	defer release()
 	p, err := s.nodes.FullReceiptProofNow(ctx, hash)
 	if p == nil || err != nil {
 		return nil, proofError(err)
@@ -251,6 +268,11 @@ func (s *Source) FullReceiptProof(ctx context.Context, hash crypto.Hash) (*wire.
 // Pruned implements explorer.Source. It is true only if every node has pruned the block, and
 // fails if a node that might have the block is unreachable.
 func (s *Source) Pruned(ctx context.Context, height ledger.Height) (bool, error) {
+	release, ok := s.fetching.Acquire(ctx, limit.KeyOf(ctx))
+	if !ok {
+		return false, ctx.Err()
+	}
+	defer release()
 	_, err := s.nodes.ContentsOfAny(ctx, height)
 	if e, ok := errors.AsType[*client.Error](err); ok && e.Name == client.NamePruned {
 		return true, nil
