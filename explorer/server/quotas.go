@@ -15,6 +15,7 @@ import (
 func (s *Server) enableKeys() {
 	s.gate = signin.New(signin.Options{
 		Site: "explorer", NetworkID: s.o.NetworkID, BasePath: s.o.BasePath, KeysFile: s.o.KeysFile, AddressLimit: s.addressLimit, Log: s.o.Log,
+		AccessLog: s.o.AccessLog, Routes: s.routes(), TrustedProxies: s.o.TrustedProxies,
 	})
 	s.connectionQuota = apikey.NewQuota("connections", s.o.Limits.Connections)
 	s.streamQuota = apikey.NewQuota("live streams", s.o.Limits.Streams)

@@ -28,6 +28,7 @@ import (
 	"github.com/tallystick/tallystick/explorer/respond"
 	"github.com/tallystick/tallystick/explorer/signin"
 	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
@@ -53,6 +54,8 @@ type Options struct {
 	KeysFile string
 	// KeysRequired makes the server treat an empty KeysFile like a missing file.
 	KeysRequired bool
+	// AccessLog records the requests if keys are required. It is optional.
+	AccessLog *accesslog.Log
 	// AllowedOrigins lists the web origins whose scripts may read the API. "*" allows all.
 	AllowedOrigins []string
 	// AddressBook is the path of an optional address book. Pages and exports show its names only to clients in the

@@ -27,7 +27,7 @@ type Services struct {
 func (s *Services) Open(d *datadir.Dir, server *api.Server, b *backend.Backend, chain *replay.Source, metrics *prometheus.Registry) error {
 	*s = Services{options: explorerhost.Options{
 		Config: d.Config, Home: d.Home, Source: explorerhost.NewSource(b, chain, d.Genesis), TrustedProxies: server.TrustedProxies,
-		Reloaded: server.Reloaded(), Memory: server.Memory, Version: b.Version, Registry: metrics, Log: d.Log,
+		Reloaded: server.Reloaded(), AccessLog: server.AccessLog, Memory: server.Memory, Version: b.Version, Registry: metrics, Log: d.Log,
 	}}
 	if err := explorerhost.CheckFiles(d.Config, d.Home, d.Log); err != nil {
 		return err

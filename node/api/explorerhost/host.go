@@ -33,6 +33,7 @@ import (
 	"github.com/tallystick/tallystick/node/setup/nodehome"
 	"github.com/tallystick/tallystick/node/storage/disk"
 	"github.com/tallystick/tallystick/node/storage/prune"
+	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/ratelimit"
 )
@@ -56,6 +57,7 @@ type Options struct {
 	Memory         *budget.Budget // shared with JSON-RPC
 	TrustedProxies func() []netip.Prefix
 	Reloaded       <-chan config.Config // delivers reloaded settings, of which only the key files apply
+	AccessLog      *accesslog.Log       // optional
 	Version        string
 	Registry       *prometheus.Registry
 	Log            *slog.Logger

@@ -65,7 +65,7 @@ func (h *Host) serverOptions(queries *query.Reader) server.Options {
 		Queries: queries, Proofs: h.o.Source, TrustedProxies: h.o.TrustedProxies, Version: h.o.Version, Log: h.o.Log,
 		KeysFile: h.keysFile, KeysRequired: h.keysRequired, AllowedOrigins: c.AllowedOrigins,
 		AddressBook: config.In(string(h.o.Home), c.AddressBook), OperatorName: c.OperatorName, Mempool: h.o.Source,
-		NetworkID: h.o.Source.Network().ID, WalletRPC: c.WalletRPC, Memory: h.o.Memory,
+		NetworkID: h.o.Source.Network().ID, WalletRPC: c.WalletRPC, AccessLog: h.o.AccessLog, Memory: h.o.Memory,
 	}
 	o.BasePath, _ = config.ParseBasePath(c.BasePath)
 	if h.closed(config.ServiceAddressBook) {
