@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/url"
 	"os/signal"
+	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -53,6 +54,8 @@ func newApprovalsServe() *cobra.Command {
 		"without --keys-file, needed if the node needs an API key")
 	var proxies []string
 	addProxiesFlag(c, &proxies)
+	var accessLog string
+	addAccessLogFlag(c, &accessLog, config.AccessLogDir+" in --dir")
 	c.Flags().StringVar(&s.Explorer, "explorer", "", "link to the explorer at this `URL`")
 	c.Flags().StringVar(&s.WalletRPC, "wallet-rpc", "", "offer to add the network to a wallet that lacks it, with this node `URL`, which every user can read")
 	durationVar(c, &s.ValidFor, "valid-for", 24*time.Hour, "time until a reserved nonce or, by default, a new draft expires")
@@ -68,6 +71,10 @@ func newApprovalsServe() *cobra.Command {
 		if err := checkApprovalsKeys(s, f, *listen, *noKeys); err != nil {
 			return err
 		}
+		if s.AccessLog, err = openAccessLog(c, accessLog, filepath.Join(s.Dir, config.AccessLogDir), "approvals", s.Log); err != nil {
+			return err
+		}
+		defer s.AccessLog.Close()
 		listener, err := listenOnFlag("--listen", *listen)
 		if err != nil {
 			return err

@@ -51,6 +51,7 @@ func newExplorer() *cobra.Command {
 	c.Flags().StringVar(&s.listen, "listen", "127.0.0.1:8080", "serve the pages and the API on `ADDRESS` (host:port); empty to only index blocks")
 	c.Flags().StringVar(&s.metricsListen, "metrics-listen", "", "serve Prometheus metrics on `ADDRESS` (host:port), without authentication")
 	site := addSiteFlags(c)
+	addAccessLogFlag(c, &s.accessLog, "standard error")
 	c.Flags().BoolVar(&s.noKeys, "no-keys", false, "show the whole ledger to everyone; without --keys-file, "+
 		"needed if --listen is not a loopback address or the nodes need an API key, and once if this database was served with keys")
 	from := c.Flags().Uint64("from", 0, "reindex from this `HEIGHT`; 0 reindexes everything; if omitted, indexing resumes")
@@ -187,6 +188,7 @@ type explorerService struct {
 	database, listen string
 	metricsListen    string   // empty if metrics are not served
 	archives         []string // directories
+	accessLog        string   // the flag's value
 	noKeys           bool
 	server           server.Options
 	index            index.Options
@@ -207,6 +209,10 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	if err := s.checkKeys(options, f.urls); err != nil {
 		return err
 	}
+	if s.server.AccessLog, err = openAccessLog(c, s.accessLog, "", "explorer", s.index.Logger); err != nil {
+		return err
+	}
+	defer s.server.AccessLog.Close()
 	db, nodes, err := s.open(ctx, f, options)
 	if err != nil {
 		return err
@@ -227,6 +233,9 @@ func (s explorerService) run(c *cobra.Command, f *nodeFlags) error {
 	group, ctx := errgroup.WithContext(ctx)
 	registry := prometheus.NewRegistry()
 	s.index.Registry = registry
+	if s.server.AccessLog != nil {
+		registry.MustRegister(s.server.AccessLog)
+	}
 	follower := index.New(db, blocks, s.index)
 	queries := query.New(db, follower)
 	if s.metricsListen != "" {
