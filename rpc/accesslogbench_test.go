@@ -15,35 +15,39 @@ import (
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 )
 
-// BenchmarkAccessLog measures the CPU time of a small read and a submission over HTTP, including the client's and the log
-// writer's. Each iteration makes the same calls with and without the log, so that a busy machine slows both alike. The backend
-// does almost nothing, so a real node's overhead is lower.
+// BenchmarkAccessLog measures the CPU time of a small read and a submission over HTTP, including the client's, on a backend that
+// does almost nothing. It alternates quickly between two servers, so that a busy machine slows both alike. The background writes
+// therefore count for both; BenchmarkRecord in package accesslog includes them.
 func BenchmarkAccessLog(b *testing.B) {
-	const calls = 2000
+	const calls = 20
 	access, secrets := keyed()
-	h, dir := newHarness(b, jsonrpc.Options{}), b.TempDir()
-	measure := func(b *testing.B, log *accesslog.Log, body string) time.Duration {
+	h, log := newHarness(b, jsonrpc.Options{}), accesslog.New(accesslog.Options{Dir: b.TempDir(), Name: "node"})
+	defer log.Close()
+	serve := func(log *accesslog.Log) string {
 		server := httptest.NewServer(newHarnessOver(b, jsonrpc.Options{Access: access, AccessLog: log}, h.node, trivial{h.node}))
-		defer server.Close()
+		b.Cleanup(server.Close)
+		return server.URL + "/key/" + secrets[everyScope]
+	}
+	measure := func(b *testing.B, url, body string) time.Duration {
 		before := processTime(b)
 		for range calls {
-			response, err := http.Post(server.URL+"/key/"+secrets[everyScope], "application/json", strings.NewReader(body))
+			response, err := http.Post(url, "application/json", strings.NewReader(body))
 			if err != nil || response.StatusCode != http.StatusOK {
 				b.Fatal(response, err)
 			}
 			_, _ = io.Copy(io.Discard, response.Body)
 			response.Body.Close()
 		}
-		log.Close()
 		return processTime(b) - before
 	}
+	unlogged, logged := serve(nil), serve(log)
 	_, raw := h.rawTx(b, 1, 1)
 	for _, c := range [][2]string{{"read", request("ledger_getAccount", alice)}, {"submission", request("ledger_sendRawTransaction", raw)}} {
 		b.Run(c[0], func(b *testing.B) {
 			var without, with time.Duration
 			for b.Loop() {
-				without += measure(b, nil, c[1])
-				with += measure(b, accesslog.New(accesslog.Options{Dir: dir, Name: "node"}), c[1])
+				without += measure(b, unlogged, c[1])
+				with += measure(b, logged, c[1])
 			}
 			b.ReportMetric(float64(without)/float64(b.N*calls), "cpu-ns/call")
 			b.ReportMetric(float64(with)/float64(b.N*calls), "cpu-ns/logged-call")
