@@ -13,6 +13,7 @@ import (
 	"github.com/tallystick/tallystick/rpc/eth"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // crowded is a sparse chain in which other payments precede the supplier's in each block.
@@ -101,3 +102,7 @@ type growing struct {
 }
 
 func (g *growing) Height() ledger.Height { return ledger.Height(g.height.Load()) }
+
+func (g *growing) Summary(height ledger.Height) (*native.BlockSummary, error) {
+	return &native.BlockSummary{Block: wire.Block{Height: uint64(height)}, Count: 1}, nil
+}

@@ -23,6 +23,11 @@ func (m *memory) Summary(height ledger.Height) (*native.BlockSummary, error) {
 	if err != nil || b == nil {
 		return nil, err
 	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.done[height] == nil {
+		return nil, &native.NotKeptError{From: height + 1}
+	}
 	s := &native.BlockSummary{Block: *b, Count: len(b.Transactions)}
 	s.Transactions = []crypto.Hash{}
 	return s, nil

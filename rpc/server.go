@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/eth"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -45,33 +44,3 @@ func NewServer(b Backend, o jsonrpc.Options) (*Server, error) {
 // Feed returns the chain as one stream, for other readers in the same process.
 // The stream ends when Shutdown begins.
 func (s *Server) Feed() *feed.Feed { return s.native.Feed }
-
-// feedSource adapts a Backend to feed.Source.
-type feedSource struct{ Backend }
-
-func (s feedSource) Member(height ledger.Height, account crypto.Address) (crypto.Address, error) {
-	view, err := s.View(height)
-	if err != nil {
-		return crypto.Address{}, err
-	}
-	return view.Member(account)
-}
-
-// Seek implements feed.Source using the most selective filter condition that
-// the history index supports.
-func (s feedSource) Seek(f *feed.Filter, from ledger.Height) (ledger.Height, error) {
-	subject, ok := f.Subject()
-	if !ok {
-		return from, nil
-	}
-	top := s.Height()
-	q := native.PlaceQuery{
-		Account: subject.Account, Asset: subject.Asset, Reference: subject.Reference,
-		From: ledger.FirstPlace(from), To: ledger.LastPlace(top), Limit: 1,
-	}
-	places, err := s.Places(q)
-	if err != nil || len(places) == 0 {
-		return top + 1, err
-	}
-	return places[0].Height, nil
-}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/native"
 )
@@ -34,8 +35,14 @@ type Backend interface {
 
 // API implements the Ethereum methods.
 type API struct {
-	node        Backend
-	native      *native.API
+	node   Backend
+	native *native.API
+	memory *budget.Reservation // of one call or subscription, or nil; see metered
+	*shared
+}
+
+// shared is what an API has in common with its metered views.
+type shared struct {
 	blocks      *blockCache
 	outlines    *blockCache
 	summaries   *lru.Cache[ledger.Height, *native.BlockSummary]
@@ -53,16 +60,16 @@ type API struct {
 	genesisDigests genesisDigests // used only on other networks
 }
 
-// New returns the Ethereum API, built on the native one. At most maxWaiters calls
+// New returns the Ethereum API, built on a native one with the same node. At most maxWaiters calls
 // wait for the receipts of pending transactions at a time. now is the clock for
 // filter expiry.
 func New(node Backend, base *native.API, version string, maxWaiters int, now func() time.Time) *API {
-	return &API{
-		node: node, native: base, blocks: newBlockCache(), filters: newFilterStore(now),
+	return &API{node: node, native: base, shared: &shared{
+		blocks: newBlockCache(), filters: newFilterStore(now),
 		outlines: newBlockCache(), summaries: lru.NewCache[ledger.Height, *native.BlockSummary](maxCachedBlocks),
 		boundBlocks: newBlockCache(), boundFilters: newFilterStore(now),
 		waiters: jsonrpc.NewSemaphore(maxWaiters), startHeight: node.Height(), program: version,
-	}
+	}}
 }
 
 func (a *API) chainId(_ context.Context, _ *jsonrpc.Request) (any, error) {

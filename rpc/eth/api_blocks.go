@@ -11,7 +11,8 @@ import (
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-func (a *API) getBlock(id BlockID, full bool) (any, error) {
+func (a *API) getBlock(_ context.Context, req *jsonrpc.Request, id BlockID, full bool) (any, error) {
+	a = a.metered(req.Memory())
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
 		return nil, err
@@ -21,10 +22,16 @@ func (a *API) getBlock(id BlockID, full bool) (any, error) {
 	case err != nil || b == nil:
 		return nil, err
 	case !full:
+		if err := a.memory.Fit(2 * hashJSONBytes * len(b.Hashes)); err != nil {
+			return nil, err
+		}
 		return b.encodeWithHashes()
 	case height == 0:
 		txs, err := a.genesisTransactions()
 		return b.WithTransactions(txs), err
+	}
+	if err := a.memory.Fit(2 * transactionJSONBytes * len(b.Hashes)); err != nil {
+		return nil, err
 	}
 	return b.encode(transactionJSONBytes, func(out []byte) ([]byte, error) {
 		_, err := a.eachTransaction(height, func(raw []byte, r *wire.Receipt) {
@@ -58,7 +65,8 @@ func (a *API) countUncles(id BlockID) (any, error) {
 
 func noUncle(BlockID, uint64) (any, error) { return nil, nil }
 
-func (a *API) getTransactionByHash(ctx context.Context, _ *jsonrpc.Request, hash crypto.Hash) (any, error) {
+func (a *API) getTransactionByHash(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
+	a = a.metered(req.Memory())
 	net := a.node.Network()
 	found, err := a.native.FindTransaction(ctx, hash)
 	if err != nil {
@@ -99,7 +107,8 @@ func (a *API) genesisTransactions() ([]*Transaction, error) {
 	return Transactions(a.node.Network(), Genesis(genesis.Hash, genesis.Time, nil))
 }
 
-func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
+func (a *API) transactionAt(_ context.Context, req *jsonrpc.Request, id BlockID, index uint64) (any, error) {
+	a = a.metered(req.Memory())
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok || index >= ledger.OwnEvents {
 		return nil, err
@@ -123,7 +132,8 @@ func (a *API) transactionAt(id BlockID, index uint64) (any, error) {
 	return committedTransaction(a.node.Network(), raw, at.Receipts[0]), nil
 }
 
-func (a *API) getBlockReceipts(id BlockID) (any, error) {
+func (a *API) getBlockReceipts(_ context.Context, req *jsonrpc.Request, id BlockID) (any, error) {
+	a = a.metered(req.Memory())
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
 		return nil, err
@@ -134,7 +144,7 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 			return nil, err
 		}
 		if g != nil {
-			return a.streamReceipt(*g).Between([]byte("["), []byte("]")), nil
+			return a.streamGenesisReceipt(*g).Between([]byte("["), []byte("]")), nil
 		}
 		receipt, err := a.genesisReceiptFor(nil)
 		return []*Receipt{receipt}, err
@@ -150,8 +160,13 @@ func (a *API) getBlockReceipts(id BlockID) (any, error) {
 		}
 	}
 	out := make([]*Receipt, s.Count)
-	return out, a.node.ScanReceipts(height, 0, s.Count, func(r *wire.Receipt) bool {
+	err = a.node.ScanReceipts(height, 0, s.Count, func(r *wire.Receipt) bool {
 		out[r.Index], _ = b.Receipt(r)
+		a.memory.Add(receiptBytes + logBytes*len(out[r.Index].Logs))
 		return true
 	})
+	if err != nil {
+		return nil, err
+	}
+	return a.receiptList(req, out)
 }

@@ -64,6 +64,7 @@ func (a *API) takePolledFilter(req *jsonrpc.Request) *polledFilter {
 // getFilterChanges returns the results since the last poll, and advances the filter past them if they are
 // accepted for sending.
 func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *polledFilter) (any, error) {
+	a = a.metered(req.Memory())
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.pending {
@@ -93,26 +94,50 @@ func (a *API) getFilterChanges(ctx context.Context, req *jsonrpc.Request, f *pol
 			hashes = append(hashes, s.Hash)
 			continue
 		}
-		block, err := a.native.Feed.Block(ctx, height)
-		if err != nil {
-			return nil, native.PrunedError(err)
-		}
-		all, err := logsOfBlock(block)
-		if err != nil {
+		if logs, err = a.appendBlockLogs(ctx, logs, f.logs, height); err != nil {
 			return nil, err
-		}
-		for _, i := range all.matching(f.logs) {
-			logs = append(logs, all.logs[i])
 		}
 	}
 	if f.logs == nil {
 		return advance(ctx, req, hashes, &f.height, height)
 	}
-	return advance(ctx, req, logs, &f.height, height)
+	return a.advancePastLogs(ctx, req, logs, f, height)
+}
+
+// appendBlockLogs appends the matching logs of a block. It reads them from the feed, whose segments all filters share.
+func (a *API) appendBlockLogs(ctx context.Context, logs []*Log, f *Filter, height ledger.Height) ([]*Log, error) {
+	for first, more := 0, true; more; {
+		segment, err := a.native.Feed.Segment(ctx, height, first)
+		if err != nil {
+			return nil, native.PrunedError(err)
+		}
+		if err := a.memory.Fit(segment.WorkBytes()); err != nil {
+			return nil, err
+		}
+		all, err := a.logsOfSegment(segment)
+		if err != nil {
+			return nil, err
+		}
+		for log := range all.matching(f) {
+			logs = append(logs, log.Log)
+			a.memory.Add(logBytes)
+		}
+		first, more = first+len(segment.Receipts), segment.After > 0
+	}
+	return logs, nil
+}
+
+// advancePastLogs is advance for a log filter.
+func (a *API) advancePastLogs(ctx context.Context, req *jsonrpc.Request, logs []*Log, f *polledFilter, next ledger.Height) (any, error) {
+	list, err := a.logList(req, logs)
+	if err != nil {
+		return nil, err
+	}
+	return advance(ctx, req, list, &f.height, next)
 }
 
 // holderChanges searches the history index if a filter names holders. It returns the logs of the blocks before next,
-// which is `from` if the index does not help. The caller reads the rest from the feed, whose blocks all filters share.
+// which is `from` if the index does not help. The caller reads the rest from the feed.
 func (a *API) holderChanges(ctx context.Context, f *Filter, from, to ledger.Height) (logs []*Log, next ledger.Height, err error) {
 	logs = []*Log{}
 	if f == nil || f.Never() {

@@ -40,7 +40,8 @@ var (
 )
 
 // getLogs returns the logs that match a filter, in chain order.
-func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, error) {
+func (a *API) getLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) (any, error) {
+	a = a.metered(req.Memory())
 	from, to, err := a.logRange(f)
 	if err != nil || f.Never() {
 		return []*Log{}, err
@@ -54,16 +55,19 @@ func (a *API) getLogs(ctx context.Context, _ *jsonrpc.Request, f *Filter) (any, 
 	default:
 		err = search.scan(ctx)
 	}
-	if err == nil && to == 0 && len(search.found) > maxLogs { // the list may be incomplete
+	if err != nil {
+		return nil, err
+	}
+	if to == 0 && len(search.found) > maxLogs { // the list may be incomplete
 		g, err := a.wholeGenesis()
 		if err != nil {
 			return nil, err
 		}
 		if g != nil {
-			return g.streamLogs(f), nil
+			return streamLogs(g.logs(f)), nil
 		}
 	}
-	return search.found, err
+	return a.logList(req, search.found)
 }
 
 // logRange resolves a filter's range of heights. A height above the latest block is an error, worded as in
@@ -182,6 +186,7 @@ func (l *logSearch) addBlock(ctx context.Context, height ledger.Height, read fun
 		return tooManyLogs(l.from, height, limitSkimmed)
 	case height == 0:
 		logs, err = l.a.genesisLogs(nil, l.f)
+		l.a.memory.Add(logBytes * len(logs))
 	default:
 		logs, err = read()
 	}
@@ -194,7 +199,7 @@ func (l *logSearch) addBlock(ctx context.Context, height ledger.Height, read fun
 
 // logsIn returns the matching logs of a whole block.
 func (l *logSearch) logsIn(height ledger.Height) ([]*Log, error) {
-	c := logCollector{filter: l.f}
+	c := logCollector{filter: l.f, memory: l.a.memory}
 	err := l.a.node.ScanReceipts(height, 0, native.WholeBlock, func(r *wire.Receipt) bool {
 		l.receipts++
 		c.addReceipt(r)
@@ -209,7 +214,7 @@ func (l *logSearch) logsAt(places []ledger.Place) ([]*Log, error) {
 		return nil, nil
 	}
 	l.receipts += len(places)
-	height, c := places[0].Height, logCollector{filter: l.f}
+	height, c := places[0].Height, logCollector{filter: l.f, memory: l.a.memory}
 	if n := int(places[len(places)-1].Index) + 1; n <= maxScanGap*len(places) { // one pass is cheaper than two
 		l.skimmed += n - len(places)
 		err := l.a.node.ScanReceipts(height, 0, n, func(r *wire.Receipt) bool {

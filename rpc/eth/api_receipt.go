@@ -26,6 +26,7 @@ import (
 const ReceiptDelay = 250 * time.Millisecond
 
 func (a *API) getTransactionReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
+	a = a.metered(req.Memory())
 	if receipt, err := a.receipt(ctx, req, hash); receipt != nil || err != nil {
 		return receipt, err
 	}
@@ -46,6 +47,7 @@ func (a *API) delay(ctx context.Context, req *jsonrpc.Request) {
 		return
 	}
 	defer a.waiters.Release()
+	a.memory.EndWork()
 	req.Idle(func() {
 		select {
 		case <-time.After(time.Until(req.Began().Add(ReceiptDelay))):
@@ -83,7 +85,7 @@ func (a *API) genesisReceipt(ctx context.Context, req *jsonrpc.Request, hash cry
 		return nil, err
 	}
 	if done.Opening == nil {
-		return a.streamReceipt(genesisEvents{done}), nil
+		return a.streamGenesisReceipt(genesisEvents{done}), nil
 	}
 	leave, err := req.AcquireSearch(ctx)
 	if err != nil {

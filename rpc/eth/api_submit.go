@@ -39,7 +39,7 @@ func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, 
 	if err != nil {
 		return nil, err
 	}
-	return a.receipt(ctx, req, hash)
+	return afterSubmission(ctx, a, req, func(a *API) (any, error) { return a.receipt(ctx, req, hash) })
 }
 
 // submit offers a raw transaction to the mempool. It reports a rejection with go-ethereum's wording.
@@ -138,7 +138,7 @@ func (a *API) submitAndWait(ctx context.Context, req *jsonrpc.Request, raw []byt
 	if err := a.submit(ctx, req, raw); err != nil {
 		return hash, err
 	}
-	_, err := a.native.AwaitReceipt(ctx, hash, timeout)
+	_, err := a.native.AwaitReceipt(ctx, req, hash, timeout)
 	if e, ok := errors.AsType[*jsonrpc.Error](err); ok && e.Data.Name == jsonrpc.KindTimeout.Name {
 		late := jsonrpc.KindSyncTimeout.With("no receipt within %d ms; the transaction was accepted and may still be committed", timeout.Milliseconds())
 		late.PlainData = hash.String()

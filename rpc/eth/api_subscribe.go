@@ -3,13 +3,17 @@ package eth
 import (
 	"context"
 	"encoding/json"
+	"iter"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
@@ -31,27 +35,21 @@ type notifier interface {
 }
 
 func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request, kind string) (any, error) {
-	return a.startSubscription(ctx, req, kind, a)
-}
-
-func (a *API) startSubscription(ctx context.Context, req *jsonrpc.Request, kind string, n notifier) (any, error) {
 	what := jsonrpc.Subscription{Kind: kind, Method: "eth_subscription"}
-	var pick feed.Pick
 	var filter *Filter
 	switch kind {
 	case FollowLogs:
 		if filter = takeLiveFilter(req); filter == nil {
 			filter = &Filter{From: Latest, To: Latest}
 		}
-		pick = pickLogs(n, filter)
-	case FollowHeads:
-		pick = pickHead(n)
 	case FollowPending:
 		full := takeFlag(req)
 		// Record the subscription's starting point before responding, so that the client is notified of
 		// everything that happens after the response.
 		_, newest := a.node.Admitted(math.MaxUint64, 1)
-		what.Run = func(ctx context.Context, to *jsonrpc.Subscriber) error { return a.notifyPending(ctx, newest, full, to) }
+		what.Run = func(ctx context.Context, to *jsonrpc.Subscriber) error {
+			return a.metered(to.Memory()).notifyPending(ctx, newest, full, to)
+		}
 	}
 	if req.Err != nil {
 		return nil, req.Err
@@ -63,8 +61,8 @@ func (a *API) startSubscription(ctx context.Context, req *jsonrpc.Request, kind 
 	if err != nil {
 		return nil, err
 	}
-	if pick != nil {
-		what.Run = a.native.Items(pick, behind)
+	if binding := req.Binding(); kind != FollowPending {
+		what.Run = a.native.Items(func(memory *budget.Reservation) *feed.Reader { return a.metered(memory).read(binding, filter, behind) })
 	}
 	if filter != nil {
 		if what.Release, err = a.filtersOf(req).reserve(filter.Words()); err != nil {
@@ -72,6 +70,21 @@ func (a *API) startSubscription(ctx context.Context, req *jsonrpc.Request, kind 
 		}
 	}
 	return req.Subscribe(what)
+}
+
+// read returns a reader of the logs that match a filter, or of headers if it is nil.
+func (a *API) read(b *apikey.Binding, f *Filter, behind wire.Cursor) *feed.Reader {
+	var n notifier = a
+	if b != nil {
+		n = boundNotifier{a, b}
+	}
+	switch {
+	case f == nil:
+		return a.native.Feed.ReadHeads(pickHead(n), behind)
+	case b != nil: // it finds its receipts in the history index
+		return a.native.Feed.ReadHeads(pickLogs(n, f), behind)
+	}
+	return a.native.Feed.Read(pickLogs(n, f), behind)
 }
 
 // takeLiveFilter parses a filter for future logs. The filter must not have a blockHash.
@@ -117,35 +130,52 @@ func encodeHeader(block *Block, err error) ([]byte, error) {
 	return json.Marshal(block.Header)
 }
 
-// blockLogs holds a block's logs, with an index for fast filtering.
-type blockLogs struct {
-	logs  []*Log
-	texts []feed.Fragment
-	of    map[common.Address]bool // the assets that have logs
+// segmentLogs holds the logs of a segment of a block, with an index for fast filtering.
+type segmentLogs struct {
+	logs []*sharedLog
+	of   map[common.Address]bool // the assets that have logs
 }
 
-// logsOfBlock returns a block's logs, which are computed once per block.
-func logsOfBlock(b *feed.Block) (*blockLogs, error) {
-	return feed.Memo(b, "logs", func() (*blockLogs, error) {
-		l := &blockLogs{logs: NewLogs(&b.BlockResults), of: map[common.Address]bool{}}
-		l.texts = make([]feed.Fragment, len(l.logs))
-		for _, log := range l.logs {
-			l.of[log.Address] = true
+// sharedLog is a log whose JSON all subscriptions share. It does not refer to its segment.
+type sharedLog struct {
+	*Log
+	text feed.Fragment
+}
+
+func (l *sharedLog) json() ([]byte, error) {
+	return l.text.Get(func() ([]byte, error) { return l.appendJSON(make([]byte, 0, logJSONBytes)), nil })
+}
+
+// logsOfSegment returns a segment's logs, which are computed once.
+func (a *API) logsOfSegment(b *feed.Block) (*segmentLogs, error) {
+	return feed.Memo(b, "logs", func() (*segmentLogs, error) {
+		var earlier hexutil.Uint64
+		if b.Before > 0 && len(b.Receipts) > 0 {
+			err := a.node.SkimReceipts(b.Height, b.Before, isApproval, func(_ ledger.Code, logs uint32) { earlier += hexutil.Uint64(logs) })
+			if err != nil {
+				return nil, err
+			}
+		}
+		l := &segmentLogs{of: map[common.Address]bool{}}
+		for _, log := range NewLogs(&b.BlockResults) {
+			log.LogIndex += earlier
+			l.logs, l.of[log.Address] = append(l.logs, &sharedLog{Log: log}), true
 		}
 		return l, nil
 	})
 }
 
-func (l *blockLogs) matching(f *Filter) (out []int) {
-	if len(f.Addresses) > 0 && !slices.ContainsFunc(f.Addresses, func(a common.Address) bool { return l.of[a] }) {
-		return nil
-	}
-	for i, log := range l.logs {
-		if f.Matches(log) {
-			out = append(out, i)
+func (l *segmentLogs) matching(f *Filter) iter.Seq[*sharedLog] {
+	return func(yield func(*sharedLog) bool) {
+		if len(f.Addresses) > 0 && !slices.ContainsFunc(f.Addresses, func(a common.Address) bool { return l.of[a] }) {
+			return
+		}
+		for _, log := range l.logs {
+			if f.Matches(log.Log) && !yield(log) {
+				return
+			}
 		}
 	}
-	return out
 }
 
 // pickLogs selects a block's logs that match a filter.
@@ -159,15 +189,13 @@ func pickLogs(n notifier, f *Filter) feed.Pick {
 }
 
 func (a *API) logItems(b *feed.Block, f *Filter) ([]feed.Item, error) {
-	l, err := logsOfBlock(b)
+	l, err := a.logsOfSegment(b)
 	if err != nil {
 		return nil, err
 	}
 	var items []feed.Item
-	for _, i := range l.matching(f) {
-		items = append(items, feed.Item{Cursor: b.End(), JSON: func() ([]byte, error) {
-			return l.texts[i].Get(func() ([]byte, error) { return json.Marshal(l.logs[i]) })
-		}})
+	for log := range l.matching(f) {
+		items = append(items, feed.Item{Cursor: b.End(), JSON: log.json, Bytes: logBytes + logJSONBytes})
 	}
 	return items, nil
 }
@@ -199,7 +227,12 @@ func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *j
 		if err := a.node.AwaitAdmission(ctx, number); err != nil {
 			return err
 		}
-		texts, upTo, err := a.pendingTexts(number, full)
+		var texts []json.RawMessage
+		var upTo uint64
+		err := a.memory.Do(ctx, 0, func() (err error) {
+			texts, upTo, err = a.pendingTexts(number, full)
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -208,6 +241,7 @@ func (a *API) notifyPending(ctx context.Context, number uint64, full bool, to *j
 				return err
 			}
 		}
+		a.memory.Release()
 		pause := max(pendingPause, to.Pause())
 		if upTo-number >= pendingBatch { // use the shortest pause, or the subscription would fall behind
 			pause = pendingPause
@@ -246,6 +280,7 @@ func (a *API) pendingTexts(after uint64, full bool) ([]json.RawMessage, uint64, 
 			return nil, 0, err
 		}
 		out, size = append(out, text), size+len(text)
+		a.memory.Add(2 * len(text)) // it is copied once more for sending
 	}
 	return out, upTo, nil
 }

@@ -17,12 +17,16 @@ import (
 
 // getOwnBlock is getBlock for a bound key.
 func (a *API) getOwnBlock(_ context.Context, req *jsonrpc.Request, id BlockID, full bool) (*RPCBlock, error) {
+	a = a.metered(req.Memory())
 	height, ok, err := a.heightOf(id)
 	if err != nil || !ok {
 		return nil, err
 	}
 	block, err := a.ownBlock(req.Binding(), height)
 	if err != nil || block == nil {
+		return nil, err
+	}
+	if err := a.memory.Fit(3 * hashJSONBytes * len(block.Hashes)); err != nil {
 		return nil, err
 	}
 	if !full || len(block.Hashes) == 0 {
@@ -126,24 +130,21 @@ func (a *API) ownTransactions(b *apikey.Binding, block *Block) ([]*Transaction, 
 	if height == 0 {
 		return a.genesisTransactions()
 	}
-	receipts, last := make([]*wire.Receipt, len(block.Hashes)), uint32(0)
-	for i, hash := range block.Hashes {
+	var raw [][]byte
+	txs := make([]*Transaction, len(block.Hashes))
+	for i, hash := range slices.Backward(block.Hashes) { // the last receipt shows how much of the block is needed
 		r, err := a.node.Receipt(crypto.Hash(hash))
 		if err == nil && (r == nil || r.Height != uint64(height)) {
 			err = native.PrunedError(feed.ErrNotKept)
 		}
+		if err == nil && raw == nil {
+			raw, err = a.node.Raw(height, int(r.Index)+1)
+		}
 		if err != nil {
 			return nil, err
 		}
-		receipts[i], last = r, max(last, r.Index)
-	}
-	raw, err := a.node.Raw(height, int(last)+1)
-	if err != nil {
-		return nil, err
-	}
-	txs := make([]*Transaction, len(receipts))
-	for i, r := range receipts {
 		txs[i] = a.showCommitted(b, raw[r.Index], r, uint32(i))
+		a.memory.Add(3 * transactionJSONBytes)
 	}
 	return txs, nil
 }

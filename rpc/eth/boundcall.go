@@ -92,7 +92,7 @@ func (a *API) sendOwnTransactionSync(ctx context.Context, req *jsonrpc.Request, 
 	if err != nil {
 		return nil, err
 	}
-	return a.ownReceipt(req.Binding(), hash)
+	return afterSubmission(ctx, a, req, func(a *API) (*Receipt, error) { return a.ownReceipt(req.Binding(), hash) })
 }
 
 // decode returns a transaction with its sender, or nil if the bytes are not a transaction.

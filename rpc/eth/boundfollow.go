@@ -1,8 +1,8 @@
 package eth
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 
 	"github.com/tallystick/tallystick/rpc/apikey"
 	"github.com/tallystick/tallystick/rpc/feed"
@@ -20,7 +20,7 @@ func (a *API) subscribeOwn(ctx context.Context, req *jsonrpc.Request, kind strin
 	if !SubscriptionPolicies()[kind].Admits() {
 		return nil, jsonrpc.KindUnavailableToBound.With("the subscription %s is not available to an API key that is bound to accounts", kind)
 	}
-	return a.startSubscription(ctx, req, kind, boundNotifier{a, req.Binding()})
+	return a.subscribe(ctx, req, kind)
 }
 
 // boundNotifier encodes notifications for one bound key. It caches nothing in the block, which is shared.
@@ -35,11 +35,14 @@ func (n boundNotifier) headJSON(b *feed.Block) ([]byte, error) {
 
 func (n boundNotifier) logItems(b *feed.Block, f *Filter) ([]feed.Item, error) {
 	logs, _, err := n.api.ownLogs(n.api.native.Stopping, n.binding, f, b.Height, b.Height)
+	if err = cmp.Or(err, n.api.memory.Fit(0)); err != nil {
+		return nil, err
+	}
 	items := make([]feed.Item, len(logs))
 	for i, log := range logs {
-		items[i] = feed.Item{Cursor: b.End(), JSON: func() ([]byte, error) { return json.Marshal(log) }}
+		items[i] = feed.Item{Cursor: b.End(), JSON: func() ([]byte, error) { return log.appendJSON(nil), nil }, Bytes: logBytes}
 	}
-	return items, err
+	return items, nil
 }
 
 // getOwnFilterChanges is getFilterChanges for a bound key. It applies the binding that the key has now.
@@ -47,6 +50,7 @@ func (a *API) getOwnFilterChanges(ctx context.Context, req *jsonrpc.Request, f *
 	if f.logs == nil { // a block filter, because bound keys cannot create filters for pending transactions
 		return a.getFilterChanges(ctx, req, f)
 	}
+	a = a.metered(req.Memory())
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	to := a.node.Height()
@@ -60,5 +64,5 @@ func (a *API) getOwnFilterChanges(ctx context.Context, req *jsonrpc.Request, f *
 	if err != nil {
 		return nil, err
 	}
-	return advance(ctx, req, logs, &f.height, last+1)
+	return a.advancePastLogs(ctx, req, logs, f, last+1)
 }

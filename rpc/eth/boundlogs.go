@@ -16,7 +16,8 @@ import (
 )
 
 // getOwnLogs is getLogs for a bound key. Its limits count only the key's own transactions and logs.
-func (a *API) getOwnLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) ([]*Log, error) {
+func (a *API) getOwnLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) (any, error) {
+	a = a.metered(req.Memory())
 	from, to, err := a.logRange(f)
 	if err != nil {
 		return nil, err
@@ -25,7 +26,10 @@ func (a *API) getOwnLogs(ctx context.Context, req *jsonrpc.Request, f *Filter) (
 	if err == nil && last < to {
 		err = tooManyLogs(from, last+1, limitOwn)
 	}
-	return logs, err
+	if err != nil {
+		return nil, err
+	}
+	return a.logList(req, logs)
 }
 
 // ownLogs returns the key's logs that match a filter, from the blocks `from` to last. last is below `to` if the
@@ -42,9 +46,10 @@ func (a *API) ownLogs(ctx context.Context, b *apikey.Binding, f *Filter, from, t
 	for len(places) > 0 && ctx.Err() == nil {
 		height := places[0].Height
 		transactions, later := firstBlock(places)
-		found := logCollector{filter: f}
+		found := logCollector{filter: f, memory: a.memory}
 		if height == 0 {
 			found.logs, err = a.genesisLogs(b, f)
+			a.memory.Add(logBytes * len(found.logs))
 		} else {
 			err = a.eachOwnReceipt(b, transactions, func(r *wire.Receipt, _ uint32) { found.addReceipt(r) })
 		}

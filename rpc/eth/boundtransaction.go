@@ -18,6 +18,7 @@ import (
 // getOwnReceipt is getTransactionReceipt for a bound key. It does not wait for another customer's pending
 // transaction, because the delay would show that the transaction exists.
 func (a *API) getOwnReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*Receipt, error) {
+	a = a.metered(req.Memory())
 	if receipt, err := a.ownReceipt(req.Binding(), hash); receipt != nil || err != nil {
 		return receipt, err
 	}
@@ -83,6 +84,7 @@ func (a *API) ownGenesisReceipt(b *apikey.Binding, hash crypto.Hash) (*Receipt, 
 
 // getOwnTransaction is getTransactionByHash for a bound key.
 func (a *API) getOwnTransaction(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*Transaction, error) {
+	a = a.metered(req.Memory())
 	found, err := a.native.FindTransaction(ctx, hash)
 	switch {
 	case err != nil:

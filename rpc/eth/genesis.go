@@ -3,7 +3,6 @@ package eth
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"io"
 	"iter"
 	"sync"
@@ -70,33 +69,12 @@ func (g genesisEvents) firstLogs(f *Filter, n int) (logs []*Log) {
 	return logs
 }
 
-// streamLogs returns the list of the logs that match a filter.
-func (g genesisEvents) streamLogs(f *Filter) jsonrpc.Stream {
-	items := jsonrpc.Stream(func(w io.Writer) error {
-		var text []byte
-		for log := range g.logs(f) {
-			text = log.appendJSON(text)
-			if _, err := w.Write(text); err != nil {
-				return err
-			}
-			text = append(text[:0], ',')
-		}
-		return nil
-	})
-	return items.Between([]byte("["), []byte("]"))
-}
-
-// streamReceipt returns the receipt of block 0's transaction.
-func (a *API) streamReceipt(g genesisEvents) jsonrpc.Stream {
+// streamGenesisReceipt returns the receipt of block 0's transaction.
+func (a *API) streamGenesisReceipt(g genesisEvents) jsonrpc.Stream {
 	return func(w io.Writer) error {
 		receipt := receiptOfGenesis(Genesis(g.Hash, g.Time, nil), false)
 		receipt.LogsBloom = a.genesisDigests.of(g).bloom
-		empty, err := json.Marshal(receipt)
-		if err != nil {
-			return err
-		}
-		before, after, _ := bytes.Cut(empty, []byte("[]")) // the logs are the only list
-		return g.streamLogs(&Filter{}).Between(before, after)(w)
+		return streamReceipt(*receipt, g.logs(&Filter{}))(w)
 	}
 }
 

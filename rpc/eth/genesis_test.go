@@ -32,14 +32,14 @@ func TestStreamedGenesisEqualsTheConvertedOne(t *testing.T) {
 				t.Errorf("%s of %d balances: got %.900s, want %.900s: %v", name, balances, got.Bytes(), want, err)
 			}
 		}
-		a, content := new(API), Genesis(g.Hash, g.Time, g.Events)
+		a, content := &API{shared: new(shared)}, Genesis(g.Hash, g.Time, g.Events)
 		header := newBlock(t, f.Net, content).Header
 		if d := a.genesisDigests.of(g); d.bloom != header.LogsBloom || d.receiptsRoot != header.ReceiptsRoot {
 			t.Errorf("the header of %d balances differs", balances)
 		}
-		same("the receipt", a.streamReceipt(g), receiptOfGenesis(content, false))
+		same("the receipt", a.streamGenesisReceipt(g), receiptOfGenesis(content, false))
 		for _, filter := range []*Filter{{}, {Addresses: []common.Address{{2, 1}}}, {Topics: [][]common.Hash{nil, nil, {topicOf(crypto.Address{1, 1})}}}} {
-			same("the logs", g.streamLogs(filter), matchingLogs(g.BlockResults, filter))
+			same("the logs", streamLogs(g.logs(filter)), matchingLogs(g.BlockResults, filter))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -81,7 +82,8 @@ func (f *Filter) matchesEvent(e *ledger.Event) bool {
 type logCollector struct {
 	filter *Filter
 	logs   []*Log
-	next   uint32 // the index of the next log
+	next   uint32              // the index of the next log
+	memory *budget.Reservation // counts logs; may be nil
 }
 
 func (c *logCollector) addEvent(at *Place, hash crypto.Hash, e *ledger.Event) {
@@ -90,6 +92,7 @@ func (c *logCollector) addEvent(at *Place, hash crypto.Hash, e *ledger.Event) {
 	}
 	if c.filter.matchesEvent(e) {
 		c.logs = append(c.logs, at.log(hash, e, c.next))
+		c.memory.Add(logBytes)
 	}
 	c.next++
 }
@@ -124,7 +127,7 @@ func matchingLogs(block *feed.BlockResults, f *Filter) []*Log {
 
 // logsOf returns the logs of one transaction, numbered from first.
 func logsOf(r *wire.Receipt, first uint32) []*Log {
-	c := logCollector{&Filter{}, []*Log{}, first}
+	c := logCollector{filter: &Filter{}, logs: []*Log{}, next: first}
 	c.addReceipt(r)
 	return c.logs
 }

@@ -92,11 +92,11 @@ func (a *API) Methods() []*jsonrpc.Method {
 			},
 			Bound: jsonrpc.Allow,
 		}, {
-			Name: "eth_getBlockByNumber", Handle: jsonrpc.Answer2(takeNumberedBlock, takeFlag, a.getBlock),
+			Name: "eth_getBlockByNumber", Handle: jsonrpc.With2(takeNumberedBlock, takeFlag, a.getBlock),
 			Params: []jsonrpc.Param{paramBlockNumber, paramFull},
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeNumberedBlock, takeFlag, a.getOwnBlock)),
 		}, {
-			Name: "eth_getBlockByHash", Handle: jsonrpc.Answer2(takeHashedBlock, takeFlag, a.getBlock),
+			Name: "eth_getBlockByHash", Handle: jsonrpc.With2(takeHashedBlock, takeFlag, a.getBlock),
 			Params: []jsonrpc.Param{paramBlockHash, paramFull},
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeHashedBlock, takeFlag, a.getOwnBlock)),
 		}, {
@@ -122,17 +122,17 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{native.ParamHash},
 			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.getOwnTransaction)),
 		}, {
-			Name: "eth_getTransactionByBlockNumberAndIndex", Handle: jsonrpc.Answer2(takeNumberedBlock, takeQuantity, a.transactionAt),
+			Name: "eth_getTransactionByBlockNumberAndIndex", Handle: jsonrpc.With2(takeNumberedBlock, takeQuantity, a.transactionAt),
 			Params: []jsonrpc.Param{paramBlockNumber, paramIndex}, Bound: jsonrpc.Deny,
 		}, {
-			Name: "eth_getTransactionByBlockHashAndIndex", Handle: jsonrpc.Answer2(takeHashedBlock, takeQuantity, a.transactionAt),
+			Name: "eth_getTransactionByBlockHashAndIndex", Handle: jsonrpc.With2(takeHashedBlock, takeQuantity, a.transactionAt),
 			Params: []jsonrpc.Param{paramBlockHash, paramIndex}, Bound: jsonrpc.Deny,
 		}, {
 			Name: "eth_getTransactionReceipt", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.getTransactionReceipt),
 			Params: []jsonrpc.Param{native.ParamHash},
 			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.getOwnReceipt)),
 		}, {
-			Name: "eth_getBlockReceipts", Handle: jsonrpc.Answer1(takeBlockID, a.getBlockReceipts),
+			Name: "eth_getBlockReceipts", Handle: jsonrpc.With1(takeBlockID, a.getBlockReceipts),
 			Params: []jsonrpc.Param{jsonrpc.Required("block", formBlock)}, Heavy: true,
 			Bound: jsonrpc.Deny,
 		}, {

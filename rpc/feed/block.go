@@ -17,7 +17,7 @@ import (
 )
 
 // BlockResults holds the results of a block as the RPC presents them: a
-// ledger.ExecutedBlock with receipts.
+// ledger.ExecutedBlock with receipts. It can have only some of them; see Source.Segment.
 type BlockResults struct {
 	Height   ledger.Height
 	Hash     crypto.Hash
@@ -25,9 +25,12 @@ type BlockResults struct {
 	Receipts []*wire.Receipt // of its transactions, in order
 	Events   []ledger.Event  // block-level events, which precede the transactions
 	Opening  Opening         // replaces Events in a successor network's block 0; nil in every other block
+
+	Before, After int // the numbers of omitted receipts before and after Receipts
+	StoredBytes   int // the size of the whole block; set only in the segment Head
 }
 
-// Block is a block shared by many readers. Derived data is computed once, on
+// Block is a segment of a block, shared by many readers. Derived data is computed once, on
 // demand. It is safe for concurrent use.
 type Block struct {
 	BlockResults
@@ -95,20 +98,32 @@ func (b *Block) weight() int {
 		fixed   = 4 << 10
 		receipt = 2 << 10
 		event   = 2 << 10
+		hash    = 70 // in the block's notice
 	)
-	total := fixed + event*len(b.Events)
+	total := fixed + event*len(b.Events) + hash*b.After
 	for _, r := range b.Receipts {
 		total += receipt + event*len(r.Events)
 	}
 	return total
 }
 
-// End returns the cursor after everything in the block.
+// WorkBytes estimates the memory that a reader keeps alive or allocates while it selects and renders the segment's items.
+func (b *Block) WorkBytes() int {
+	if b.Height == 0 { // the node always has its events in memory, so a reader only lists their numbers
+		return 8 * len(b.Events)
+	}
+	return b.weight() + 3*b.StoredBytes // a block's notice needs its transactions
+}
+
+// receipt returns the receipt with the given index in the whole block.
+func (b *Block) receipt(index int) *wire.Receipt { return b.Receipts[index-b.Before] }
+
+// End returns the cursor after everything in the whole block.
 func (b *Block) End() wire.Cursor {
 	if b.Opening != nil {
 		return wire.Cursor{Index: partIndex((b.Opening.Len() - 1) / PartEvents)}
 	}
-	return wire.Cursor{Height: uint64(b.Height), Index: int64(len(b.Receipts)) - 1}
+	return wire.Cursor{Height: uint64(b.Height), Index: int64(b.Before+len(b.Receipts)+b.After) - 1}
 }
 
 // Item is one notice of a block. Its JSON is rendered on demand.
@@ -116,6 +131,7 @@ type Item struct {
 	Cursor wire.Cursor
 	JSON   func() ([]byte, error)
 	Stream func(io.Writer) error // writes the same JSON; nil unless the notice can be too large to hold in memory
+	Bytes  int                   // the memory that the item keeps if it outlives its segment; set only for Ethereum's logs
 }
 
 // Notices returns, in order, the block-level events and receipts that match filter and have an index greater
@@ -158,8 +174,8 @@ func (b *Block) everyNotice(after int64) []Item {
 			return b.own.Get(func() ([]byte, error) { return b.ownNotice(Numbers(0, len(b.Events))) })
 		}))
 	}
-	for i := int(max(after+1, 0)); i < len(b.Receipts); i++ {
-		items = append(items, b.receiptItem(i))
+	for i := max(after+1, int64(b.Before)); i < int64(b.Before+len(b.Receipts)); i++ {
+		items = append(items, b.receiptItem(int(i)))
 	}
 	return items
 }
@@ -170,7 +186,7 @@ func (b *Block) item(index int64, render func() ([]byte, error)) Item {
 
 func (b *Block) receiptItem(i int) Item {
 	return b.item(int64(i), func() ([]byte, error) {
-		return b.receipts[i].Get(func() ([]byte, error) { return b.receiptNotice(i) })
+		return b.receipts[i-b.Before].Get(func() ([]byte, error) { return b.receiptNotice(i) })
 	})
 }
 
@@ -224,7 +240,7 @@ func WireEvents(events []ledger.Event) []wire.Event {
 // faster.
 func (b *Block) receiptNotice(i int) ([]byte, error) {
 	out := appendCursor(make([]byte, 0, 1024), wire.Cursor{Height: uint64(b.Height), Index: int64(i)})
-	out, err := b.Receipts[i].AppendJSON(append(out, `,"receipt":`...))
+	out, err := b.receipt(i).AppendJSON(append(out, `,"receipt":`...))
 	return append(out, '}'), err
 }
 
@@ -286,9 +302,10 @@ func (b *Block) findMentions() *mentions {
 		t.event(ownPlace, &b.Events[i])
 	}
 	for i, r := range b.Receipts {
-		t.parties[r.Sender] = t.parties[r.Sender].with(int32(i))
+		place := int32(b.Before + i)
+		t.parties[r.Sender] = t.parties[r.Sender].with(place)
 		for j := range r.Events {
-			t.event(int32(i), &r.Events[j].Event)
+			t.event(place, &r.Events[j].Event)
 		}
 	}
 	return t

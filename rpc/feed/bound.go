@@ -20,7 +20,7 @@ func (b *Block) opaqueEnd() wire.Cursor {
 
 // ReadBoundBlocks returns a reader of one notice per block, with the parts that a key with the binding sees.
 func (f *Feed) ReadBoundBlocks(binding *apikey.Binding, behind wire.Cursor) *Reader {
-	r := f.Read(func(b *Block, after int64) ([]Item, error) {
+	r := f.ReadHeads(func(b *Block, after int64) ([]Item, error) {
 		if b.Height == 0 || after >= wire.IndexBlockEnd {
 			return nil, nil
 		}
@@ -77,9 +77,9 @@ func (b *Block) boundNotices(binding *apikey.Binding, holdings visible.Holdings,
 		n := wire.Notice{Cursor: wire.Cursor{Height: uint64(b.Height), Index: int64(place)}}
 		if place == ownPlace {
 			n.Own = b.boundEvents(binding, filter)
-		} else if hidden, err := visible.Hidden(binding, holdings, b.Receipts[place].Sender, b.Receipts[place].Events); err != nil {
+		} else if hidden, err := visible.Hidden(binding, holdings, b.receipt(int(place)).Sender, b.receipt(int(place)).Events); err != nil {
 			return nil, err
-		} else if receipt := visible.Receipt(binding, b.Receipts[place]); !hidden && filter.matchesEvents(receipt.Events) {
+		} else if receipt := visible.Receipt(binding, b.receipt(int(place))); !hidden && filter.matchesEvents(receipt.Events) {
 			n.Receipt = receipt
 		}
 		if n.Own != nil || n.Receipt != nil {

@@ -19,7 +19,8 @@
 // the readers a few at a time, so that consensus never has to wait for a thousand readers to run. A slow reader
 // costs only the memory for its cursor.
 //
-// Recently read blocks are cached, up to a size limit (Feed.Block). Data that
-// many readers need, such as a block's JSON and the accounts and assets that it
+// Blocks are read in segments of a few thousand events, so no reader needs memory for a whole large block. A reader of
+// headers decodes no receipts. Recently read segments are cached, up to a size limit (Feed.Segment). Data that
+// many readers need, such as a segment's JSON and the accounts and assets that it
 // touches, is computed once, on first use.
 package feed

@@ -20,11 +20,11 @@ type stuck struct {
 	most    atomic.Int64 // the peak of `asked`
 }
 
-func (s *stuck) BlockResults(height ledger.Height) (*BlockResults, error) {
+func (s *stuck) Segment(height ledger.Height, first int) (*BlockResults, error) {
 	if height+farBehind < s.Height() {
 		<-s.release
 	}
-	return s.chain.BlockResults(height)
+	return s.chain.Segment(height, first)
 }
 
 func (s *stuck) Member(ledger.Height, crypto.Address) (crypto.Address, error) {

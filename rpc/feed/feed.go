@@ -19,9 +19,10 @@ type Source interface {
 	Height() ledger.Height
 	// WaitHeight waits until Height is at least height, or until ctx ends.
 	WaitHeight(ctx context.Context, height ledger.Height) error
-	// BlockResults returns a block's results, or nil if the block is pruned.
-	// Height 0 is the genesis.
-	BlockResults(height ledger.Height) (*BlockResults, error)
+	// Segment returns a block's results from the receipt with the index `first`, or nil if the block is pruned. It may
+	// stop once it has SegmentEvents receipts and events. It must include the block-level events if first is 0 or Head, and
+	// needs no receipts if it is Head. Height 0 is the genesis.
+	Segment(height ledger.Height, first int) (*BlockResults, error)
 	// Block returns the block itself, or nil if it is pruned.
 	Block(height ledger.Height) (*wire.Block, error)
 	// Member returns an account's sponsor as of the end of the block at height, or zero if it has none.
@@ -29,6 +30,18 @@ type Source interface {
 	// Seek returns the lowest height >= `from` whose block may match filter. If the source cannot tell, Seek
 	// returns `from`. If nothing matches yet, it returns any height above Height.
 	Seek(filter *Filter, from ledger.Height) (ledger.Height, error)
+}
+
+// SegmentEvents is the size at which a segment ends. A block can have 45 times as many events, which would take 400 MB.
+const SegmentEvents = 4096
+
+// Head selects the segment of a block that has no receipts.
+const Head = -1
+
+// segmentKey is the arguments of Source.Segment.
+type segmentKey struct {
+	height ledger.Height
+	first  int
 }
 
 // Feed serves a chain's blocks to many readers. It is safe for concurrent use.
@@ -43,15 +56,15 @@ type Feed struct {
 	waiting   map[*waiter]struct{}
 	following bool
 	failure   error // the error that stopped follow
-	kept      map[ledger.Height]*list.Element
+	kept      map[segmentKey]*list.Element
 	order     *list.List // LRU list of *entry, most recently used first
 	weight    int
 }
 
 // Limits on the cache and on concurrency.
 const (
-	maxKept   = 128      // blocks
-	maxWeight = 64 << 20 // approximate bytes; one block is always cached, however large
+	maxKept   = 256      // segments
+	maxWeight = 64 << 20 // approximate bytes; one segment is always cached, however large
 	wakeBatch = 8        // readers
 )
 
@@ -61,7 +74,7 @@ func New(ctx context.Context, source Source) *Feed {
 	return &Feed{
 		source: source, ctx: ctx,
 		reading: make(chan struct{}, some), newest: make(chan struct{}, some), lagging: make(chan struct{}, some),
-		waiting: map[*waiter]struct{}{}, kept: map[ledger.Height]*list.Element{}, order: list.New(),
+		waiting: map[*waiter]struct{}{}, kept: map[segmentKey]*list.Element{}, order: list.New(),
 	}
 }
 
@@ -187,24 +200,32 @@ func (f *Feed) fail(err error) {
 	clear(f.waiting)
 }
 
-// entry is a block that is cached or being loaded.
+// entry is a segment that is cached or being loaded.
 type entry struct {
-	height ledger.Height
+	segmentKey
 	ready  chan struct{} // closed when the fields below are set
 	block  *Block
 	err    error
 	weight int // guarded by Feed.mu
 }
 
-// Block returns the block at a height that the chain has reached. Errors
-// include ErrNotKept and ctx's error. Concurrent requests for one block share a
-// single read.
+// Block returns the segment Head of a block.
 func (f *Feed) Block(ctx context.Context, height ledger.Height) (*Block, error) {
+	return f.Segment(ctx, height, Head)
+}
+
+// Segment returns the segment of a block that starts at a receipt. The chain must have reached the height. Errors
+// include ErrNotKept and ctx's error. Concurrent requests for one segment share a single read.
+func (f *Feed) Segment(ctx context.Context, height ledger.Height, first int) (*Block, error) {
+	key := segmentKey{height, first}
+	if height == 0 { // it has no receipts
+		key.first = Head
+	}
 	f.mu.Lock()
-	element := f.kept[height]
+	element := f.kept[key]
 	if element == nil {
-		element = f.order.PushFront(&entry{height: height, ready: make(chan struct{})})
-		f.kept[height] = element
+		element = f.order.PushFront(&entry{segmentKey: key, ready: make(chan struct{})})
+		f.kept[key] = element
 		go f.read(element)
 	} else {
 		f.order.MoveToFront(element)
@@ -227,7 +248,7 @@ func (f *Feed) read(element *list.Element) {
 		places = f.newest
 	}
 	places <- struct{}{}
-	done, err := f.source.BlockResults(e.height)
+	done, err := f.source.Segment(e.height, e.first)
 	<-places
 	switch {
 	case err != nil:
@@ -267,6 +288,6 @@ func (f *Feed) oldest(except *list.Element) *list.Element {
 
 func (f *Feed) drop(element *list.Element) {
 	e := f.order.Remove(element).(*entry)
-	delete(f.kept, e.height)
+	delete(f.kept, e.segmentKey)
 	f.weight -= e.weight
 }

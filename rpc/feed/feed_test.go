@@ -61,7 +61,7 @@ func (c *chain) WaitHeight(ctx context.Context, height ledger.Height) error {
 	}
 }
 
-func (c *chain) BlockResults(height ledger.Height) (*BlockResults, error) {
+func (c *chain) Segment(height ledger.Height, first int) (*BlockResults, error) {
 	c.hold.RLock()
 	defer c.hold.RUnlock()
 	c.reads.Add(1)

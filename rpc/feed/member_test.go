@@ -21,7 +21,7 @@ var (
 	payee   = crypto.Address{4}
 )
 
-func (m moved) BlockResults(height ledger.Height) (*BlockResults, error) {
+func (m moved) Segment(height ledger.Height, first int) (*BlockResults, error) {
 	transfer := ledger.Event{Type: ledger.EventTransfer, From: account, To: payee}
 	done := &BlockResults{Height: height, Receipts: []*wire.Receipt{
 		{Height: uint64(height), Sender: account, Events: []wire.Event{{Event: transfer}}},

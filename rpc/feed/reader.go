@@ -4,15 +4,19 @@ import (
 	"context"
 
 	"github.com/tallystick/tallystick/ledger"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
-// Pick selects which of a block's items a reader receives. It considers only the items after a given index (see
+// Pick selects which of a segment's items a reader receives. It considers only the items after a given index (see
 // Block.Notices and Block.Whole).
 type Pick func(b *Block, after int64) ([]Item, error)
 
 // Reader reads the stream from a cursor. It is not safe for concurrent use.
 type Reader struct {
+	// Memory is optional. Next then reserves each segment before it selects items, and can return a *budget.FullError.
+	Memory *budget.Reservation
+
 	feed   *Feed
 	pick   Pick
 	seeks  []*Filter                // a block that matches none of these can be skipped; nil: no blocks are skipped
@@ -22,6 +26,9 @@ type Reader struct {
 	shown  eventFilter              // removes what a bound key must not see of them; nil: nothing
 	height ledger.Height            // the next block to read
 	after  int64                    // the index in that block after which to start
+	first  int                      // the index in that block at which the next segment starts
+	heads  bool                     // it needs no receipts
+	latest segmentKey               // the segment that Next read last
 	seen   wire.Cursor              // everything up to here has been returned
 }
 
@@ -31,6 +38,13 @@ func (f *Feed) Read(pick Pick, behind wire.Cursor) *Reader {
 	if behind.Index >= wire.IndexBlockEnd {
 		r.height, r.after = r.height+1, wire.IndexBlockBegin
 	}
+	return r
+}
+
+// ReadHeads is like Read, for a pick that needs no receipts. It gets each block once.
+func (f *Feed) ReadHeads(pick Pick, behind wire.Cursor) *Reader {
+	r := f.Read(pick, behind)
+	r.heads = true
 	return r
 }
 
@@ -71,7 +85,7 @@ func (r *Reader) place(ctx context.Context) (leave func(), err error) {
 
 // seek advances to the next block that may match a filter, or to the latest block if none does.
 func (r *Reader) seek() error {
-	if r.seeks == nil || r.after != wire.IndexBlockBegin || !r.FarBehind() {
+	if r.seeks == nil || r.InBlock() || !r.FarBehind() {
 		return nil
 	}
 	first := r.feed.Height()
@@ -86,8 +100,11 @@ func (r *Reader) seek() error {
 	return nil
 }
 
-// Next waits for the next block, and returns the items selected from that block and the cursor at the block's
-// end. items may be empty. A successor's block 0 takes one call for each part (see PartEvents).
+// InBlock reports whether the reader has passed the start of its next block.
+func (r *Reader) InBlock() bool { return r.after != wire.IndexBlockBegin || r.first > 0 }
+
+// Next waits for the next segment, and returns the items selected from it and the cursor after them. That is the block's
+// end if the segment is its last. items may be empty. A successor's block 0 takes one call for each part (see PartEvents).
 func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err error) {
 	if err := r.feed.Wait(ctx, r.height); err != nil {
 		return nil, r.seen, err
@@ -100,7 +117,13 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 	if err := r.seek(); err != nil {
 		return nil, r.seen, err
 	}
-	block, err := r.feed.Block(ctx, r.height)
+	if r.latest = (segmentKey{r.height, r.first}); r.heads {
+		r.latest.first = Head
+	}
+	block, err := r.feed.Segment(ctx, r.height, r.latest.first)
+	if err == nil {
+		err = r.Memory.Fit(block.WorkBytes())
+	}
 	if err != nil {
 		return nil, r.seen, err
 	}
@@ -115,7 +138,13 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 	if items, err = r.pick(block, r.after); err != nil {
 		return nil, r.seen, err
 	}
-	r.height, r.after = r.height+1, wire.IndexBlockBegin
+	if !r.heads && block.After > 0 { // the segment's own end would show a bound key how many transactions there are
+		if r.first = block.Before + len(block.Receipts); len(items) > 0 {
+			r.seen = items[len(items)-1].Cursor
+		}
+		return items, r.seen, nil
+	}
+	r.height, r.after, r.first = r.height+1, wire.IndexBlockBegin, 0
 	if end = r.end(block); r.seen.Compare(end) > 0 {
 		end = r.seen // the starting cursor was beyond the block's last item
 	}
@@ -125,10 +154,13 @@ func (r *Reader) Next(ctx context.Context) (items []Item, end wire.Cursor, err e
 
 // Return rewinds the reader to a cursor from an earlier call of Next, so that the items after that cursor are
 // read again. This lets a caller discard the items that it cannot handle yet, instead of keeping them and their
-// block in memory.
+// segment in memory.
 func (r *Reader) Return(to wire.Cursor) {
 	r.height = ledger.Height(to.Height)
-	r.after = to.Index
+	r.after, r.first = to.Index, 0
+	if r.latest.height == r.height && int64(r.latest.first) <= to.Index+1 { // the earlier segments are not needed
+		r.first = max(r.latest.first, 0)
+	}
 	r.seen = to
 }
 

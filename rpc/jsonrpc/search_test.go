@@ -50,3 +50,32 @@ func TestOneCustomerCannotFillTheSearchQueue(t *testing.T) {
 		})
 	}
 }
+
+func TestSearchDoesNotWaitForACustomersSearches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := NewServer(Options{Access: Access{KeysRequired: true, Keys: []apikey.Key{
+			{Scopes: apikey.Read, Hash: apikey.HashOf("alice"), Binding: oneAccount, Limits: apikey.Limits{MaxConnections: 1000}},
+			{Scopes: apikey.Read, Hash: apikey.HashOf("staff")},
+		}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		finish := make(chan struct{})
+		s.Handle([]*Method{{Name: "search", Heavy: true, Bound: Allow, Handle: func(_ context.Context, req *Request) (any, error) {
+			if req.Binding() != nil {
+				<-finish
+			}
+			return "found", nil
+		}}})
+		var searches sync.WaitGroup
+		for range cap(s.Searches.slots) {
+			searches.Go(func() { postAs(s, "alice", callOf("search")) })
+		}
+		synctest.Wait()
+		if got := postAs(s, "staff", callOf("search")); !strings.Contains(got, "found") {
+			t.Error(got)
+		}
+		close(finish)
+		searches.Wait()
+	})
+}

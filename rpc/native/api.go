@@ -24,12 +24,21 @@ func New(stopping context.Context, node Backend, f *feed.Feed) *API {
 	return &API{node, &Follower{Feed: f, MaxBehind: 512, Progress: 10 * time.Second, Stopping: stopping}}
 }
 
-func (a *API) getTransaction(ctx context.Context, _ *jsonrpc.Request, hash crypto.Hash) (any, error) {
+func (a *API) getTransaction(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
+	a = a.Metered(req.Memory())
 	found, err := a.FindTransaction(ctx, hash)
 	if err != nil || found == nil {
 		return nil, err
 	}
 	return describe(a.node.Network(), found), nil
+}
+
+func (a *API) getReceipt(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.Receipt, error) {
+	return a.Metered(req.Memory()).node.Receipt(hash)
+}
+
+func (a *API) getReceiptByNonce(_ context.Context, req *jsonrpc.Request, sender crypto.Address, nonce ledger.Nonce) (*wire.Receipt, error) {
+	return a.Metered(req.Memory()).node.ReceiptByNonce(sender, nonce)
 }
 
 // FindTransaction returns a committed or pending transaction, or nil if the transaction is neither. It also
@@ -71,8 +80,8 @@ func describe(net *ledger.Network, found *Transaction) *wire.Transaction {
 
 // getBlock returns a block by hash or height. It returns nil for an unknown hash, and an error for an unknown
 // height.
-func (a *API) getBlock(which blockName) (*wire.Block, error) {
-	return a.findBlock(which, a.node.Block)
+func (a *API) getBlock(_ context.Context, req *jsonrpc.Request, which blockName) (*wire.Block, error) {
+	return a.findBlock(which, a.Metered(req.Memory()).node.Block)
 }
 
 // findBlock implements getBlock with the given way to read a block.

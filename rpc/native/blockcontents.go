@@ -1,6 +1,7 @@
 package native
 
 import (
+	"context"
 	"slices"
 
 	"github.com/tallystick/tallystick/ledger"
@@ -19,7 +20,8 @@ const (
 )
 
 // contents returns the part of a block that starts at the item with index `from`.
-func (a *API) contents(number, from uint64) (*wire.BlockContents, error) {
+func (a *API) contents(_ context.Context, req *jsonrpc.Request, number, from uint64) (*wire.BlockContents, error) {
+	a = a.Metered(req.Memory())
 	height := ledger.Height(number)
 	out, err := a.node.Header(height)
 	if err != nil {
@@ -93,7 +95,8 @@ func addTransactions(out *wire.BlockContents, chain Chain, height ledger.Height,
 }
 
 // signedBlock returns the part of a signed block that starts at byte offset `from`.
-func (a *API) signedBlock(number, from uint64) (*wire.SignedBlock, error) {
+func (a *API) signedBlock(_ context.Context, req *jsonrpc.Request, number, from uint64) (*wire.SignedBlock, error) {
+	a = a.Metered(req.Memory())
 	out, err := a.node.SignedBlock(ledger.Height(number))
 	if err == nil && out == nil {
 		err = ErrUnknownHeight

@@ -93,6 +93,7 @@ func (a *API) boundAssets(_ context.Context, req *jsonrpc.Request, p page[crypto
 // boundHistory serves the history of the key's accounts and holds. The histories of assets and references are
 // denied, because searching them would take time in proportion to other accounts' payments.
 func (a *API) boundHistory(_ context.Context, req *jsonrpc.Request, of subject, p page[*historyCursor]) (any, error) {
+	a = a.Metered(req.Memory())
 	b := req.Binding()
 	if of.Account == nil {
 		return nil, jsonrpc.KindBound.Plain()

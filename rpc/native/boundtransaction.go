@@ -57,6 +57,7 @@ func (a *API) partyTo(ctx context.Context, b *apikey.Binding, hash crypto.Hash) 
 }
 
 func (a *API) boundTransaction(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.Transaction, error) {
+	a = a.Metered(req.Memory())
 	tx, events, err := a.partyTo(ctx, req.Binding(), hash)
 	if tx == nil {
 		return nil, err
@@ -73,6 +74,7 @@ func (a *API) boundTransaction(ctx context.Context, req *jsonrpc.Request, hash c
 }
 
 func (a *API) boundReceipt(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.Receipt, error) {
+	a = a.Metered(req.Memory())
 	receipt, err := a.node.Receipt(hash)
 	if err != nil {
 		return nil, err
@@ -82,6 +84,7 @@ func (a *API) boundReceipt(_ context.Context, req *jsonrpc.Request, hash crypto.
 
 // boundWaitReceipt times out on another customer's transaction, as it does on an unknown one.
 func (a *API) boundWaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
+	a = a.Metered(req.Memory())
 	return a.await(ctx, hash, timeout, func(ctx context.Context, hash crypto.Hash) (*wire.Receipt, error) {
 		receipt, err := a.node.WaitReceipt(ctx, hash)
 		if err == nil {
@@ -90,6 +93,7 @@ func (a *API) boundWaitReceipt(ctx context.Context, req *jsonrpc.Request, hash c
 		if receipt != nil || err != nil {
 			return receipt, err
 		}
+		req.Memory().EndWork()
 		<-ctx.Done()
 		return nil, ctx.Err()
 	})
@@ -100,7 +104,7 @@ func (a *API) boundSendSync(ctx context.Context, req *jsonrpc.Request, raw wire.
 	if err != nil {
 		return nil, err
 	}
-	receipt, err := a.AwaitReceipt(ctx, hash, timeout)
+	receipt, err := a.AwaitReceipt(ctx, req, hash, timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +120,7 @@ func signersReceipt(b *apikey.Binding, r *wire.Receipt) *wire.Receipt {
 }
 
 func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.ReceiptProof, error) {
+	a = a.Metered(req.Memory())
 	tx, events, err := a.partyTo(ctx, req.Binding(), hash)
 	if tx == nil || tx.Height == nil {
 		return nil, err
@@ -123,13 +128,14 @@ func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash 
 	if !visible.Whole(req.Binding(), &tx.Tx, events) {
 		return nil, jsonrpc.KindUnavailableToBound.With("the proof would contain other accounts' parts of the transaction: ledger_getReceipt returns yours")
 	}
-	return a.receiptProof(hash)
+	return a.receiptProof(ctx, req, hash)
 }
 
 func (a *API) boundOutcome(ctx context.Context, req *jsonrpc.Request, body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
+	a = a.Metered(req.Memory())
 	b := req.Binding()
 	if b.Allows(body.Sender) || ledger.CheckBody(a.node.Network(), &body) != ledger.Applied {
-		return a.getOutcome(body, signedHash)
+		return a.getOutcome(ctx, req, body, signedHash)
 	}
 	if !visible.Party(b, &body, nil) {
 		return nil, jsonrpc.KindBound.Plain()

@@ -113,6 +113,7 @@ func (f debitFilter) matches(state ledger.Reader, legs []ledger.Leg) (bool, erro
 
 // listDebits returns the part of an account's history that matches the filter.
 func (a *API) listDebits(_ context.Context, req *jsonrpc.Request, query debitQuery) (any, error) {
+	a = a.Metered(req.Memory())
 	f, p := query.filter, query.page
 	top := a.node.Height()
 	first, err := a.node.HeightSince(f.since)

@@ -6,13 +6,15 @@ import (
 	"errors"
 	"time"
 
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // A chain subscription is a goroutine with a cursor, which reads blocks from the feed at its client's pace. A
-// subscription has no queue: it holds only the few messages that it is writing, and no block. A client that
+// subscription has no queue: it reserves one segment of a block while it renders it, and then holds only the few
+// messages that it is writing. If there is no memory, it waits. A client that
 // does not read a message in time is disconnected. The node ends a subscription that falls too far behind after
 // having caught up; the last notice has the cursor to resume from. A subscription that is still catching up
 // from an old cursor is never ended for lagging.
@@ -31,7 +33,6 @@ type Follower struct {
 }
 
 const (
-	roundItems  = 64 // a round stops reading blocks once it has this many items
 	roundBlocks = 16
 	roundBytes  = 64 << 10 // rendered bytes per round, unless a single message is larger
 )
@@ -46,11 +47,11 @@ type chainSubscription struct {
 	live    bool        // it has caught up with the latest block
 }
 
-// Items returns a Subscription.Run function that reads the blocks after a cursor, and sends the items that
-// `pick` selects from each block.
-func (f *Follower) Items(pick feed.Pick, behind wire.Cursor) func(context.Context, *jsonrpc.Subscriber) error {
+// Items returns a Subscription.Run function that sends the items of a reader. `read` gets the subscription's reservation,
+// for items that read more than their segment.
+func (f *Follower) Items(read func(*budget.Reservation) *feed.Reader) func(context.Context, *jsonrpc.Subscriber) error {
 	return func(ctx context.Context, to *jsonrpc.Subscriber) error {
-		return (&chainSubscription{Follower: f, reader: f.Feed.Read(pick, behind), to: to, sent: behind}).run(ctx)
+		return (&chainSubscription{Follower: f, reader: read(to.Memory()), to: to}).run(ctx)
 	}
 }
 
@@ -70,118 +71,143 @@ func (f *Follower) notices(reader *feed.Reader, behind wire.Cursor) func(context
 	}
 }
 
+// round is what a subscription sends at once.
+type round struct {
+	texts [][]byte
+	bytes int         // of texts
+	rest  []feed.Item // follow texts, and are not rendered yet
+	last  wire.Cursor // of the last item that is sent
+	end   wire.Cursor // everything up to here has been read
+}
+
 // run sends the chain's items until the subscription ends.
 func (s *chainSubscription) run(ctx context.Context) error {
+	s.reader.Memory = s.to.Memory()
 	last := time.Now()
 	for {
-		items, end, err := s.next(ctx)
+		r, err := s.next(ctx)
 		if err != nil {
 			return err
 		}
 		s.live = s.live || s.reader.Behind() == 0
-		if len(items) > 0 && items[0].Stream != nil { // only the first notice of the chain is a stream
-			if err := s.to.SendStream(items[0].Stream); err != nil {
+		if len(r.texts)+len(r.rest) > 0 {
+			if err := s.sendRound(&r); err != nil {
 				return err
 			}
-			s.sent, items, last = items[0].Cursor, items[1:], time.Now()
+			s.sent, last = r.last, time.Now()
 		}
-		whole := true
-		for len(items) > 0 {
-			var texts [][]byte
-			if texts, items, err = s.render(items); err != nil {
-				return err
-			}
-			if len(items) > 0 && s.notices {
-				// Reread the unsent items later, so that a slow client does not pin a block in memory.
-				s.reader.Return(s.sent)
-				items = nil
-				end = s.sent
-				whole = false
-			}
-			if err := s.send(texts, len(items) > 0); err != nil {
+		s.to.Memory().Release()
+		if s.notices && r.end != s.sent && time.Since(last) >= s.Progress {
+			if err := s.to.Send(feed.Progress(r.end), false); err != nil {
 				return err
 			}
 			last = time.Now()
 		}
-		if s.notices && end != s.sent && time.Since(last) >= s.Progress {
-			if err := s.to.Send(feed.Progress(end), false); err != nil {
-				return err
-			}
-			last = time.Now()
-		}
-		s.sent = end // advance even if there was nothing to send
-		if s.live && whole {
+		s.sent = r.end // advance even if there was nothing to send
+		if s.live && !s.reader.InBlock() {
 			s.rest(ctx)
 		}
 	}
 }
 
-// next reads the next items. On each connection, only one lagging subscription may read at a time, so that a
-// client with many subscriptions cannot take most of the node's slots for lagging readers.
-func (s *chainSubscription) next(ctx context.Context) (items []feed.Item, end wire.Cursor, err error) {
-	if !s.reader.FarBehind() {
-		return s.read(ctx)
-	}
-	err = s.to.Exclusive(ctx, func() (err error) {
-		items, end, err = s.read(ctx)
-		return err
-	})
-	return items, end, err
-}
-
-// read returns the items of the next block, and of any following blocks that
-// are already available, up to the limits of a round.
-func (s *chainSubscription) read(ctx context.Context) ([]feed.Item, wire.Cursor, error) {
-	items, end, err := s.reader.Next(ctx)
-	switch {
-	case s.Stopping.Err() != nil:
-		return nil, end, jsonrpc.KindShuttingDown.Plain()
-	case err != nil:
-		return nil, end, PrunedError(err)
-	case s.live && s.reader.Behind() > s.MaxBehind:
-		return nil, end, jsonrpc.KindLagging.With("the subscription fell %d blocks behind", s.reader.Behind())
-	}
-	for blocks := 1; blocks < roundBlocks && len(items) < roundItems && s.reader.Behind() > 0; blocks++ {
-		if end.Height == 0 && len(items) > 0 {
-			break // one notice of block 0 can fill a round, and a second one would be discarded
-		}
-		next, upTo, err := s.reader.Next(ctx)
-		if err != nil {
-			return nil, end, PrunedError(err)
-		}
-		items, end = append(items, next...), upTo
-	}
-	return items, end, nil
-}
-
-// render encodes items until their size reaches roundBytes, and always encodes at least one. It returns the
-// encoded messages and the remaining items.
-func (s *chainSubscription) render(items []feed.Item) ([][]byte, []feed.Item, error) {
-	var texts [][]byte
-	for size := 0; len(items) > 0 && size < roundBytes; items = items[1:] {
-		text, err := items[0].JSON()
-		if err != nil && len(texts) == 0 {
-			return nil, nil, PrunedError(err)
-		}
-		if err != nil {
-			break // the next round reports the error
-		}
-		texts = append(texts, text)
-		s.sent = items[0].Cursor
-		size = size + len(text)
-	}
-	return texts, items, nil
-}
-
-// send sends messages. Set `more` if further messages follow immediately.
-func (s *chainSubscription) send(texts [][]byte, more bool) error {
-	for i, text := range texts {
-		if err := s.to.Send(text, more || i < len(texts)-1); err != nil {
+// next reads the next round, once there is memory for it. On each connection, only one lagging subscription may read at a
+// time, so that a client with many subscriptions cannot take most of the node's slots for lagging readers.
+func (s *chainSubscription) next(ctx context.Context) (r round, err error) {
+	read := func() error {
+		return s.to.Memory().Do(ctx, 0, func() (err error) {
+			start := *s.reader
+			if r, err = s.read(ctx); err != nil {
+				*s.reader, r = start, round{}
+			}
 			return err
+		})
+	}
+	if s.reader.FarBehind() {
+		err = s.to.Exclusive(ctx, read)
+	} else {
+		err = read()
+	}
+	return r, err
+}
+
+// read renders the next segment, and any following ones that are already available, up to the limits of a round.
+func (s *chainSubscription) read(ctx context.Context) (r round, err error) {
+	switch err := s.addSegment(ctx, &r); {
+	case s.Stopping.Err() != nil:
+		return r, jsonrpc.KindShuttingDown.Plain()
+	case err != nil:
+		return r, PrunedError(err)
+	case s.live && s.reader.Behind() > s.MaxBehind:
+		return r, jsonrpc.KindLagging.With("the subscription fell %d blocks behind", s.reader.Behind())
+	}
+	for n := 1; n < roundBlocks && r.bytes < roundBytes && len(r.rest) == 0 && s.reader.Behind() > 0; n++ {
+		reader, before := *s.reader, r
+		if s.addSegment(ctx, &r) != nil { // the next round reports the error
+			*s.reader, r = reader, before
+			break
 		}
-		texts[i] = nil
+	}
+	kept := 2 * r.bytes // Send copies each text
+	for i := range r.rest {
+		kept += r.rest[i].Bytes
+	}
+	if kept <= budget.SmallBytes {
+		kept = 0
+	}
+	return r, s.to.Memory().Keep(kept)
+}
+
+// addSegment adds the items of the next segment to a round.
+func (s *chainSubscription) addSegment(ctx context.Context, r *round) (err error) {
+	if r.rest, r.end, err = s.reader.Next(ctx); err != nil {
+		return err
+	}
+	items := len(r.rest)
+	if err := r.render(); err != nil {
+		return err
+	}
+	if s.notices && 0 < len(r.rest) && len(r.rest) < items {
+		// Reread the other items later, so that a slow client does not pin a segment in memory.
+		r.rest, r.end = nil, r.last
+		s.reader.Return(r.end)
 	}
 	return nil
+}
+
+// render moves items from rest to texts, until those have roundBytes. It stops at a stream.
+func (r *round) render() error {
+	for ; len(r.rest) > 0 && r.rest[0].Stream == nil && r.bytes < roundBytes; r.rest = r.rest[1:] {
+		text, err := r.rest[0].JSON()
+		if err != nil {
+			return err
+		}
+		r.texts, r.bytes, r.last = append(r.texts, text), r.bytes+len(text), r.rest[0].Cursor
+	}
+	if len(r.rest) == 0 {
+		r.rest = nil // the array refers to the segment
+	}
+	return nil
+}
+
+// sendRound sends all of a round's items.
+func (s *chainSubscription) sendRound(r *round) error {
+	for {
+		for i, text := range r.texts {
+			if err := s.to.Send(text, len(r.rest) > 0 || i < len(r.texts)-1); err != nil {
+				return err
+			}
+		}
+		if r.texts, r.bytes = nil, 0; len(r.rest) == 0 {
+			return nil
+		}
+		if stream := r.rest[0].Stream; stream != nil { // the only notice of block 0
+			r.last = r.rest[0].Cursor
+			return s.to.SendStream(stream)
+		}
+		if err := r.render(); err != nil {
+			return err
+		}
+	}
 }
 
 // chainSubscription.rest pauses to leave CPU for other work when there are many subscriptions. A subscription

@@ -1,6 +1,7 @@
 package native
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -34,7 +35,8 @@ func takeHistoryPage(req *jsonrpc.Request) page[*historyCursor] {
 	})
 }
 
-func (a *API) getHistory(of subject, p page[*historyCursor]) (any, error) {
+func (a *API) getHistory(_ context.Context, req *jsonrpc.Request, of subject, p page[*historyCursor]) (any, error) {
+	a = a.Metered(req.Memory())
 	if of.symbol != "" {
 		asset, err := a.getAsset(assetName{symbol: of.symbol})
 		if err != nil {

@@ -75,15 +75,15 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Waits:  true,
 			Bound:  jsonrpc.Filter(jsonrpc.With2((*jsonrpc.Request).Hash, takeTimeout, a.boundWaitReceipt)),
 		}, {
-			Name: "ledger_getReceipt", Handle: jsonrpc.Answer1((*jsonrpc.Request).Hash, a.node.Receipt),
+			Name: "ledger_getReceipt", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.getReceipt),
 			Params: []jsonrpc.Param{ParamHash},
 			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundReceipt)),
 		}, {
-			Name: "ledger_getReceiptByNonce", Handle: jsonrpc.Answer2((*jsonrpc.Request).Address, takeNonce, a.node.ReceiptByNonce),
+			Name: "ledger_getReceiptByNonce", Handle: jsonrpc.With2((*jsonrpc.Request).Address, takeNonce, a.getReceiptByNonce),
 			Params: []jsonrpc.Param{jsonrpc.Required("sender", formAddress), jsonrpc.Required("nonce", formNonce)},
-			Bound:  jsonrpc.Check(jsonrpc.Answer2(takeOwnAccount, takeNonce, a.node.ReceiptByNonce)),
+			Bound:  jsonrpc.Check(jsonrpc.With2(takeOwnAccount, takeNonce, a.getReceiptByNonce)),
 		}, {
-			Name: "ledger_getOutcome", Handle: jsonrpc.Answer2(a.takeBody, (*jsonrpc.Request).Hash, a.getOutcome),
+			Name: "ledger_getOutcome", Handle: jsonrpc.With2(a.takeBody, (*jsonrpc.Request).Hash, a.getOutcome),
 			Params: []jsonrpc.Param{jsonrpc.Required("tx", formBody), jsonrpc.Optional("bodyHash", FormHash)},
 			Bound:  jsonrpc.Filter(jsonrpc.With2(a.takeBody, (*jsonrpc.Request).Hash, a.boundOutcome)),
 		}, {
@@ -95,7 +95,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Params: []jsonrpc.Param{ParamHash},
 			Bound:  jsonrpc.Filter(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundTransaction)),
 		}, {
-			Name: "ledger_getBlock", Handle: jsonrpc.Answer1(takeBlock, a.getBlock),
+			Name: "ledger_getBlock", Handle: jsonrpc.With1(takeBlock, a.getBlock),
 			Params: []jsonrpc.Param{jsonrpc.Required("block", formBlock)},
 			Bound:  jsonrpc.Filter(jsonrpc.With1(takeBlock, a.boundBlock)),
 		}, {
@@ -199,7 +199,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 
 		// History, pending transactions and peers.
 		{
-			Name: "ledger_getHistory", Handle: jsonrpc.Answer2(takeSubject, takeHistoryPage, a.getHistory),
+			Name: "ledger_getHistory", Handle: jsonrpc.With2(takeSubject, takeHistoryPage, a.getHistory),
 			Params: []jsonrpc.Param{jsonrpc.Required("subject", formSubject), paramPage},
 			Heavy:  true,
 			Bound:  jsonrpc.Filter(jsonrpc.With2(takeSubject, takeHistoryPage, a.boundHistory)),
@@ -244,11 +244,11 @@ func (a *API) Methods() []*jsonrpc.Method {
 
 		// These methods return block data for indexers and auditors, and proofs for clients that trust no node.
 		{
-			Name: "ledger_getBlockContents", Handle: jsonrpc.Answer2(takeWholeNumber, takeWholeNumber, a.contents),
+			Name: "ledger_getBlockContents", Handle: jsonrpc.With2(takeWholeNumber, takeWholeNumber, a.contents),
 			Params: []jsonrpc.Param{jsonrpc.Required("height", formWholeNumber), paramFrom},
 			Bound:  jsonrpc.Deny,
 		}, {
-			Name: "ledger_getSignedBlock", Handle: jsonrpc.Answer2(takeWholeNumber, takeWholeNumber, a.signedBlock),
+			Name: "ledger_getSignedBlock", Handle: jsonrpc.With2(takeWholeNumber, takeWholeNumber, a.signedBlock),
 			Params: []jsonrpc.Param{jsonrpc.Required("height", formWholeNumber), paramFrom},
 			Bound:  jsonrpc.Deny,
 		}, {
@@ -257,7 +257,7 @@ func (a *API) Methods() []*jsonrpc.Method {
 			Bound:  jsonrpc.Deny,
 		},
 		{
-			Name: "ledger_getReceiptProof", Handle: jsonrpc.Answer1((*jsonrpc.Request).Hash, a.receiptProof),
+			Name: "ledger_getReceiptProof", Handle: jsonrpc.With1((*jsonrpc.Request).Hash, a.receiptProof),
 			Params: []jsonrpc.Param{ParamHash},
 			Heavy:  true,
 			Bound:  jsonrpc.Check(jsonrpc.With1((*jsonrpc.Request).Hash, a.boundReceiptProof)),

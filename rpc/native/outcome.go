@@ -16,12 +16,13 @@ const expiredMessage = "the transaction expired before a block included it"
 // getOutcome reports whether a transaction body was paid, can never be paid, or is undecided on this node. It
 // is one call because a client that combined several calls could get each answer from a different node behind
 // a load balancer.
-func (a *API) getOutcome(body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
+func (a *API) getOutcome(_ context.Context, req *jsonrpc.Request, body ledger.Body, signedHash crypto.Hash) (*wire.Outcome, error) {
+	a = a.Metered(req.Memory())
 	return a.qualifiedOutcome(body, signedHash, a.outcome)
 }
 
-func (a *API) findPayment(ctx context.Context, _ *jsonrpc.Request, sender crypto.Address, content crypto.Hash) (*wire.FoundPayment, error) {
-	return a.node.FindPayment(ctx, sender, content)
+func (a *API) findPayment(ctx context.Context, req *jsonrpc.Request, sender crypto.Address, content crypto.Hash) (*wire.FoundPayment, error) {
+	return a.Metered(req.Memory()).node.FindPayment(ctx, sender, content)
 }
 
 // outcome returns the outcome of a body that was signed for this network.

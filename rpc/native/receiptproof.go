@@ -20,13 +20,13 @@ func (e *NotYetProvableError) Error() string {
 // ErrBlockPruned means that a block needed for the proof has been pruned.
 var ErrBlockPruned = errors.New("the transaction's block or the block after it has been pruned")
 
-func (a *API) receiptProof(hash crypto.Hash) (*wire.ReceiptProof, error) {
-	return proved(hash, a.node.ReceiptProof)
+func (a *API) receiptProof(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (*wire.ReceiptProof, error) {
+	return proved(hash, a.Metered(req.Memory()).node.ReceiptProof)
 }
 
 // fullReceiptProof returns a wire.FullReceiptProof as a stream, because it contains the genesis document.
 func (a *API) fullReceiptProof(_ context.Context, req *jsonrpc.Request, hash crypto.Hash) (any, error) {
-	proof, err := proved(hash, a.node.FullReceiptProof)
+	proof, err := proved(hash, a.Metered(req.Memory()).node.FullReceiptProof)
 	if proof == nil || err != nil {
 		return nil, err
 	}

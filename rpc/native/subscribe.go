@@ -35,7 +35,7 @@ func (a *API) subscribe(ctx context.Context, req *jsonrpc.Request) (any, error) 
 	}
 	return a.follow(ctx, req, kind, cursor, func(behind wire.Cursor) *feed.Reader {
 		if kind == FollowBlocks {
-			return a.Feed.Read((*feed.Block).Whole, behind)
+			return a.Feed.ReadHeads((*feed.Block).Whole, behind)
 		}
 		return a.Feed.ReadNotices(&filter, behind)
 	})

@@ -15,13 +15,19 @@ func (a *API) sendRawTransactionSync(ctx context.Context, req *jsonrpc.Request, 
 	if err != nil {
 		return nil, err
 	}
-	return a.waitReceipt(ctx, req, hash, timeout)
+	var result any
+	err = req.Retry(ctx, func() (err error) {
+		result, err = a.waitReceipt(ctx, req, hash, timeout)
+		return err
+	})
+	return result, err
 }
 
-// waitReceipt ends a call with the result of AwaitReceipt. If possible, it suspends the call instead of blocking.
+// waitReceipt ends a call with the receipt. If possible, it suspends the call instead of blocking.
 func (a *API) waitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (any, error) {
+	a = a.Metered(req.Memory())
 	if !req.CanSuspend() {
-		return a.AwaitReceipt(ctx, hash, timeout)
+		return a.await(ctx, hash, timeout, a.node.WaitReceipt)
 	}
 	watch := func(deliver func(any)) (stop func(), err error) {
 		return a.node.WatchReceipt(hash, func(r *wire.Receipt) { deliver(r) })
@@ -29,13 +35,18 @@ func (a *API) waitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto
 	return req.Suspend(timeout, watch, func(cause error) error { return a.waitError(hash, timeout, cause) })
 }
 
-// AwaitReceipt waits until the receipt arrives, the timeout expires, the caller
-// disconnects or the server stops. Every error except an internal failure includes the transaction's hash.
-func (a *API) AwaitReceipt(ctx context.Context, hash crypto.Hash, timeout time.Duration) (*wire.Receipt, error) {
-	return a.await(ctx, hash, timeout, a.node.WaitReceipt)
+// AwaitReceipt waits for the receipt of a transaction that the call has submitted.
+func (a *API) AwaitReceipt(ctx context.Context, req *jsonrpc.Request, hash crypto.Hash, timeout time.Duration) (r *wire.Receipt, err error) {
+	a = a.Metered(req.Memory())
+	err = req.Retry(ctx, func() (err error) {
+		r, err = a.await(ctx, hash, timeout, a.node.WaitReceipt)
+		return err
+	})
+	return r, err
 }
 
-// await implements AwaitReceipt with the given function for waiting.
+// await waits until the receipt arrives, the timeout expires, the caller disconnects or the server stops. Every error
+// except an internal failure or a lack of memory includes the transaction's hash.
 func (a *API) await(ctx context.Context, hash crypto.Hash, timeout time.Duration,
 	wait func(context.Context, crypto.Hash) (*wire.Receipt, error)) (*wire.Receipt, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)

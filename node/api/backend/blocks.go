@@ -98,9 +98,6 @@ func (b *Backend) transactions(height ledger.Height, n int) (*cmttypes.BlockMeta
 
 // load reads all of an indexed block.
 func (b *Backend) load(height ledger.Height) (*cmttypes.BlockMeta, *cmttypes.Block, error) {
-	if _, err := b.fitBlock(height); err != nil {
-		return nil, nil, err
-	}
 	meta, block, err := chaindb.LoadBlock(b.Blocks, height)
 	return meta, block, b.checkRead(height, err)
 }

@@ -80,6 +80,9 @@ func (b *Backend) SignedBlock(height ledger.Height) (*wire.SignedBlock, error) {
 	if height == 0 || height > b.Height() {
 		return nil, nil
 	}
+	if _, err := b.fitBlock(height); err != nil {
+		return nil, err
+	}
 	_, block, err := b.load(height)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/node/storage/index"
 )
 
@@ -23,7 +24,7 @@ func TestUnreadableBlockStopsTheNodeUnlessPruned(t *testing.T) {
 		{"a block that is not kept", "", unreadable{base: 1 << 40}},
 	} {
 		var failed error
-		b := &Backend{Index: &index.Index{}, Blocks: c.store, Failed: func(err error) { failed = err }}
+		b := &Backend{Index: emptyIndex(t), Blocks: c.store, Failed: func(err error) { failed = err }}
 		if _, _, err := b.load(1); err == nil {
 			t.Errorf("%s: no error", c.name)
 		}
@@ -68,4 +69,14 @@ func (u unreadable) LoadBlockMeta(int64) *types.BlockMeta {
 		panic("checksum mismatch")
 	}
 	return nil
+}
+
+// emptyIndex returns an index without blocks.
+func emptyIndex(t *testing.T) *index.Index {
+	x, err := index.Open(t.TempDir(), index.Options{Network: new(ledger.Network)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { x.Close() })
+	return x
 }

@@ -45,7 +45,7 @@ func newDebitChain(t *testing.T) *debitChain {
 	return c
 }
 
-func (c *debitChain) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
+func (c *debitChain) Segment(height ledger.Height, first int) (*feed.BlockResults, error) {
 	return c.blocks[height-1], nil
 }
 

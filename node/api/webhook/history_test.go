@@ -16,8 +16,8 @@ type recovered struct {
 	kept ledger.Height
 }
 
-func (c recovered) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
-	done, err := c.chain.BlockResults(height)
+func (c recovered) Segment(height ledger.Height, first int) (*feed.BlockResults, error) {
+	done, err := c.chain.Segment(height, first)
 	if done != nil && height > c.kept {
 		done.Hash = crypto.Hash{1}
 	}

@@ -16,7 +16,7 @@ type sparse struct {
 	release chan struct{}
 }
 
-func (s sparse) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
+func (s sparse) Segment(height ledger.Height, first int) (*feed.BlockResults, error) {
 	done := &feed.BlockResults{Height: height}
 	switch {
 	case height == 1:

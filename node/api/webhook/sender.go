@@ -178,7 +178,7 @@ func (w *hookSender) run(ctx context.Context) error {
 	}
 	reader := w.options.Feed.ReadNotices(&w.Filter, w.acked)
 	if w.Blocks {
-		reader = w.options.Feed.Read((*feed.Block).Whole, w.acked)
+		reader = w.options.Feed.ReadHeads((*feed.Block).Whole, w.acked)
 	}
 	w.end = w.acked
 	written := time.Now()

@@ -73,7 +73,7 @@ func (c *chain) WaitHeight(ctx context.Context, height ledger.Height) error {
 	}
 }
 
-func (c *chain) BlockResults(height ledger.Height) (*feed.BlockResults, error) {
+func (c *chain) Segment(height ledger.Height, first int) (*feed.BlockResults, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if height <= c.gone && c.gone > 0 {

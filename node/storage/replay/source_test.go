@@ -48,8 +48,18 @@ func (resultless) LoadBlockMeta(int64) *types.BlockMeta { return new(types.Block
 func (resultless) LoadBlock(int64) *types.Block         { return new(types.Block) }
 
 func TestReadingAStoredBlockFailsIfItsResultsAreMissing(t *testing.T) {
-	s := &Source{Blocks: resultless{}, Results: sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{}), Index: new(index.Index)}
+	s := &Source{Blocks: resultless{}, Results: sm.NewStore(cometdb.NewMemDB(), sm.StoreOptions{}), Index: emptyIndex(t)}
 	if _, err := s.Stored(9); err == nil || !strings.Contains(err.Error(), "results of block 9 are missing") {
 		t.Errorf("got %v", err)
 	}
+}
+
+// emptyIndex returns an index without blocks.
+func emptyIndex(t *testing.T) *index.Index {
+	x, err := index.Open(t.TempDir(), index.Options{Network: new(ledger.Network)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { x.Close() })
+	return x
 }

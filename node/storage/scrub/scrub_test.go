@@ -18,6 +18,7 @@ import (
 	cometstore "github.com/cometbft/cometbft/store"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
 	"github.com/tallystick/tallystick/node/comet/chaindb"
 	"github.com/tallystick/tallystick/node/setup/nodehome"
@@ -43,7 +44,7 @@ func withDamaged(t *testing.T, names ...string) *datadir.Dir {
 		Options:   datadir.Options{Home: home, Log: slog.New(slog.DiscardHandler)},
 		Ledger:    new(store.Store),
 		Databases: new(chaindb.Databases),
-		Index:     new(index.Index),
+		Index:     emptyIndex(t),
 	}
 }
 
@@ -96,4 +97,14 @@ func TestScrubReadsAreRateLimited(t *testing.T) {
 			t.Errorf("a second's worth of reading took %s", took)
 		}
 	})
+}
+
+// emptyIndex returns an index without blocks.
+func emptyIndex(t *testing.T) *index.Index {
+	x, err := index.Open(t.TempDir(), index.Options{Network: new(ledger.Network)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { x.Close() })
+	return x
 }

@@ -54,7 +54,7 @@ func (oneBlock) WaitHeight(ctx context.Context, h ledger.Height) error {
 	return ctx.Err()
 }
 
-func (oneBlock) BlockResults(h ledger.Height) (*feed.BlockResults, error) {
+func (oneBlock) Segment(h ledger.Height, first int) (*feed.BlockResults, error) {
 	return &feed.BlockResults{Height: h, Time: 7, Receipts: []*wire.Receipt{{Height: 1, Kind: "transfer", Status: "applied", Events: []wire.Event{}}}}, nil
 }
 

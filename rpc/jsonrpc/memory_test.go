@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gorilla/websocket"
 
@@ -190,4 +192,40 @@ func TestOneCustomerCannotFillTheBufferOfUnreadResults(t *testing.T) {
 	close(resume)
 	clients.Wait()
 	expect("alice", "long", `"result"`)
+}
+
+func TestReadWaitsForMemoryWithoutASlotButASubmissionIsNotRepeated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := NewServer(Options{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var runs atomic.Int64
+		decode := func(_ context.Context, req *Request) (any, error) {
+			runs.Add(1)
+			return "decoded", req.Memory().Fit(1 << 20)
+		}
+		s.Handle([]*Method{{Name: "read", Heavy: true, Handle: decode}, {Name: "pay", Scope: apikey.Submit, Handle: decode}})
+		expect := func(body, want string, wantRuns int64, wait time.Duration) {
+			runs.Store(0)
+			began := time.Now()
+			if got := postAs(s, "any", body); !strings.Contains(got, want) || runs.Load() != wantRuns || time.Since(began) != wait {
+				t.Errorf("%s: %.200s after %d runs and %s", body, got, runs.Load(), time.Since(began))
+			}
+		}
+		full := fillMemory(t, s)
+		expect(callOf("pay"), `"busy"`, 1, 0)
+		expect(callOf("read"), `"busy"`, 1, budget.Patience)
+		expect("["+callOf("read")+","+callOf("read")+"]", `"busy"`, 2, budget.Patience)
+		time.AfterFunc(time.Second, func() {
+			if s.Searches.InUse() != 0 {
+				t.Error("the waiting call has a slot")
+			}
+			full.Release()
+		})
+		expect(callOf("read"), "decoded", 2, time.Second)
+		if held := s.options.Memory.Reserved(); held != 0 {
+			t.Errorf("%d bytes are held", held)
+		}
+	})
 }
