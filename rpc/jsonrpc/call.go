@@ -67,7 +67,7 @@ func (s *Server) call(ctx context.Context, m *message, c *call) (json.RawMessage
 	var result json.RawMessage
 	var e *Error
 	_ = s.retry(ctx, m, func() error { // e has the error
-		if result, e = s.attempt(ctx, m, c); e != nil && e.full != nil && c.method.onlyReads() {
+		if result, e = s.attempt(ctx, m, c); e != nil && e.full != nil && c.method.onlyReads() && !m.starved {
 			return e.full
 		}
 		return nil

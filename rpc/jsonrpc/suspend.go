@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/tallystick/tallystick/rpc/budget"
 )
 
 // A busy WebSocket has thousands of calls that wait for receipts, and one block completes hundreds of them. A
@@ -122,9 +124,12 @@ func (s *suspendedCalls) takeReady() []*suspendedCall {
 func (c *webSocket) resumeReady() {
 	var messages []*message
 	var answers [][]byte
+	mayWait := true // for memory; not if that could be held by the answers so far, and at most once in vain
 	for calls := c.suspended.takeReady(); len(calls) > 0; calls = c.suspended.takeReady() {
 		for _, call := range calls {
+			call.message.starved = !mayWait
 			answer := c.server.resume(call)
+			mayWait = !call.message.starved && len(answer) <= budget.SmallBytes
 			c.outbox.add(len(answer))
 			messages, answers = append(messages, call.message), append(answers, answer)
 		}

@@ -18,7 +18,10 @@ import (
 	"github.com/gorilla/websocket"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
+	"github.com/tallystick/tallystick/rpc/wire"
 )
 
 // suspender is a test server with one WebSocket client. Calls of its method "wait" are suspended: they wait for their
@@ -31,7 +34,12 @@ type suspender struct {
 
 func newSuspender(t *testing.T, timeout time.Duration, start func(deliver func(any)) error) *suspender {
 	t.Helper()
-	server, err := NewServer(Options{})
+	return newSuspenderWith(t, Options{}, timeout, start)
+}
+
+func newSuspenderWith(t *testing.T, o Options, timeout time.Duration, start func(deliver func(any)) error) *suspender {
+	t.Helper()
+	server, err := NewServer(o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -267,5 +275,37 @@ func TestBatchesAndNotificationsAreNotSuspended(t *testing.T) {
 	if got, want := string(s.read(t)), `[{"jsonrpc":"2.0","id":1,"result":"blocking"}]`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+	s.expectNothingHeld(t)
+}
+
+// The answers of ready calls are sent only after all have been resumed, so a call must not wait for their memory.
+func TestReadyCallsDoNotWaitForEachOthersMemory(t *testing.T) {
+	const calls = 8
+	var delivers []func(any)
+	var mu sync.Mutex
+	o := Options{Memory: budget.New(budget.SmallBytes), Timeouts: Timeouts{Memory: time.Hour}}
+	s := newSuspenderWith(t, o, time.Hour, func(deliver func(any)) error {
+		mu.Lock()
+		defer mu.Unlock()
+		delivers = append(delivers, deliver)
+		return nil
+	})
+	s.call(t, calls)
+	conn := func() *suspendedCalls { return &s.connections()[0].suspended }
+	until(t, "all calls are parked", func() bool {
+		if s.watching.Load() < calls {
+			return false
+		}
+		conn().mu.Lock()
+		defer conn().mu.Unlock()
+		conn().resuming = len(conn().parked) == calls // so that all become ready before the first is resumed
+		return conn().resuming
+	})
+	receipt := &wire.Receipt{Events: slices.Repeat([]wire.Event{{Event: ledger.Event{Type: ledger.EventTransfer}}}, 2000)}
+	for _, deliver := range delivers {
+		deliver(receipt)
+	}
+	go s.connections()[0].resumeReady()
+	s.expect(t, calls, `"events"`, `"busy"`)
 	s.expectNothingHeld(t)
 }
