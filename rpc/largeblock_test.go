@@ -74,7 +74,7 @@ func TestLargeBlockIsDeliveredWholeAndInOrder(t *testing.T) {
 			}
 			logs, filter := subscribe("eth_subscribe", "logs"), resultAs[string](t, h, key, "eth_newFilter", struct{}{})
 			others := memory.For(nil)
-			if err := others.Keep(budget.DefaultBytes); err != nil {
+			if err := others.Keep(2 * budget.DefaultBytes); err != nil {
 				t.Fatal(err)
 			}
 			h.largeBlock(t)

@@ -4,14 +4,17 @@
 //
 //  1. Before it decodes a stored block or receipt, it calls Fit with an estimate from the stored size.
 //  2. If Fit fails, the reader drops what it has built, waits, and starts again (Do). It therefore holds no memory,
-//     lock or slot while it waits.
+//     lock or iterator while it waits.
 //  3. Keep ends the work, and keeps only the memory of the result.
 //  4. Release frees that memory, once the result has been sent.
 //
 // There are three limits: the total, the part that bound keys share, and the share of each key that has a connection
 // limit. One rule applies to all three: a reservation can grow while the other reservations hold less than the limit. So
 // a lone reader always gets its answer, the reader that grew last can always finish, and a limit is exceeded by at most
-// one reservation. Small work is not counted, and is bounded by the servers' limits on concurrency.
+// one reservation. Unbound keys ignore that excess of the bound keys, and so always have their quarter.
+//
+// A few large results that are read slowly can fill a shared limit for long. A key that needs little therefore gets a
+// higher limit. Small work is not counted, and is bounded by the servers' limits on concurrency.
 package budget
 
 import (
@@ -31,6 +34,10 @@ const (
 	SmallBytes = 128 << 10
 	// Patience is how long a request should wait for memory before it is refused as busy.
 	Patience = 5 * time.Second
+
+	// modestParts divides the total to give the amount up to which a key gets the higher limits. That is 4 MiB, which is
+	// enough for a block of a thousand payments.
+	modestParts = 64
 )
 
 // Budget is safe for concurrent use.
@@ -100,7 +107,7 @@ func (r *Reservation) Fit(bytes int) error {
 	need = max(need, r.work+r.work/8) // so that a long scan seldom takes the lock
 	r.budget.mu.Lock()
 	defer r.budget.mu.Unlock()
-	if message := r.refusal(usage.total); message != "" {
+	if message := r.refusal(usage.total, need); message != "" {
 		return &FullError{message, need}
 	}
 	r.set(usage{need, r.results})
@@ -128,7 +135,7 @@ func (r *Reservation) Keep(bytes int) error {
 	defer r.budget.mu.Unlock()
 	defer r.budget.admitWaiters()
 	if bytes > r.work {
-		if message := r.refusal(usage.unsent); message != "" {
+		if message := r.refusal(usage.unsent, bytes); message != "" {
 			r.set(usage{0, r.results})
 			return &FullError{message, bytes}
 		}
@@ -214,7 +221,7 @@ func (b *Budget) admitWaiters() {
 }
 
 func (b *Budget) admit(place *list.Element) {
-	if w := place.Value.(*waiter); w.refusal(usage.total) == "" {
+	if w := place.Value.(*waiter); w.refusal(usage.total, w.bytes) == "" {
 		w.set(usage{w.bytes, w.results})
 		b.waiting.Remove(place)
 		close(w.admitted)
@@ -227,16 +234,32 @@ func (u usage) unsent() int { return u.results }
 func (r *Reservation) bound() bool    { return r.key != nil && r.key.Binding != nil }
 func (r *Reservation) hasShare() bool { return r.key != nil && r.key.MaxConnections > 0 }
 
-// refusal returns why the reservation cannot grow, or "". size selects the memory that counts.
-func (r *Reservation) refusal(size func(usage) int) string {
+// refusal returns why the reservation's work cannot grow to the given bytes, or "". size selects the memory that counts.
+func (r *Reservation) refusal(size func(usage) int, bytes int) string {
 	b := r.budget
-	full := func(p *pool) bool { return p != nil && size(p.usage)-size(r.usage) >= p.limit }
+	others := func(p *pool) int { return size(p.usage) - size(r.usage) }
+	ofKey := r.results + bytes
+	if r.hasShare() && b.keys[r.key.Hash] != nil {
+		own := b.keys[r.key.Hash]
+		if others(own) >= own.limit {
+			return "this API key has reached its limit of memory for large or unread results"
+		}
+		ofKey += others(own)
+	}
+	limit := func(p *pool) int {
+		if ofKey <= b.all.limit/modestParts {
+			return p.limit / 4 * 7
+		}
+		return p.limit
+	}
+	all := others(&b.all)
+	if !r.bound() {
+		all -= max(size(b.customers.usage)-b.customers.limit, 0)
+	}
 	switch {
-	case r.hasShare() && full(b.keys[r.key.Hash]):
-		return "this API key has reached its limit of memory for large or unread results"
-	case r.bound() && full(&b.customers):
+	case r.bound() && others(&b.customers) >= limit(&b.customers):
 		return "the server has reached its limit of memory for customers' large or unread results"
-	case full(&b.all):
+	case all >= limit(&b.all):
 		return "the server has reached its limit of memory for large or unread results"
 	}
 	return ""

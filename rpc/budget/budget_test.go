@@ -69,6 +69,26 @@ func TestEachLimitRefusesOnlyItsOwnReaders(t *testing.T) {
 	}
 }
 
+func TestSlowCustomersLeaveMemoryForStaffAndForModestReads(t *testing.T) {
+	b := New(total)
+	for n := range byte(2) {
+		holding(t, b, customer(n), share-1)
+		holding(t, b, customer(n), total*7/16)
+	}
+	if b.Reserved() <= total || !refused(b, customer(9), share) || refused(b, nil, share) {
+		t.Errorf("with %d bytes reserved, a large read must be refused only for a customer", b.Reserved())
+	}
+	const modest = total / modestParts
+	if holding(t, b, customer(9), modest); !refused(b, customer(9), modest) || !refused(b, customer(0), modest) {
+		t.Error("a key that holds more than a modest amount has the higher limit")
+	}
+	for n := byte(10); !refused(b, customer(n), modest); n++ {
+		if holding(t, b, customer(n), modest); b.Reserved() > 2*total {
+			t.Fatal("modest reads are not limited")
+		}
+	}
+}
+
 func TestOnlyUnsentResultsRefuseAResult(t *testing.T) {
 	b := New(total)
 	busy, other := holding(t, b, customer(1), total), b.For(customer(1))

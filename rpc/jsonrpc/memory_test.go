@@ -21,7 +21,7 @@ import (
 // fillMemory reserves all of a server's memory, as clients do that do not read their responses.
 func fillMemory(t *testing.T, s *Server) *budget.Reservation {
 	r := new(s.options.Memory.For(nil))
-	if err := r.Keep(budget.DefaultBytes); err != nil {
+	if err := r.Keep(2 * budget.DefaultBytes); err != nil {
 		t.Fatal(err)
 	}
 	return r
@@ -76,8 +76,8 @@ func TestMemoryForUnsentResponsesIsLimited(t *testing.T) {
 	if err := s.Shutdown(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if held := s.options.Memory.Reserved(); held != budget.DefaultBytes {
-		t.Errorf("%d bytes more are held", held-budget.DefaultBytes)
+	if held := s.options.Memory.Reserved(); held != 2*budget.DefaultBytes {
+		t.Errorf("%d bytes more are held", held-2*budget.DefaultBytes)
 	}
 }
 
@@ -187,8 +187,9 @@ func TestOneCustomerCannotFillTheBufferOfUnreadResults(t *testing.T) {
 	for range 5 {
 		stall("bob")
 	}
-	expect("bob", "long", "memory for customers")
-	expect("staff", "long", `"result"`)
+	expect("bob", "huge", "memory for customers")
+	expect("bob", "long", `"result"`)
+	expect("staff", "huge", `"result"`)
 	close(resume)
 	clients.Wait()
 	expect("alice", "long", `"result"`)

@@ -162,7 +162,7 @@ func (p *payroll) pages() (paths []string) {
 			return p.textOf(pattern, strings.Trim(name, "{}"))
 		})
 		switch {
-		case strings.Contains(route, "/statement"):
+		case strings.Contains(route, "/statement"), strings.HasSuffix(route, "/series"):
 			route += fmt.Sprint("?asset=", p.paidAs, "&from=0")
 		case strings.HasSuffix(route, "/search"):
 			route += fmt.Sprint("?q=", p.last.Hash)
@@ -180,7 +180,7 @@ func (p *payroll) textOf(pattern, name string) string {
 	case "hash":
 		return p.last.Hash.String()
 	case "id":
-		return p.last.Hash.String() + ":0"
+		return fmt.Sprintf("P%d-%d-0", p.last.Height, p.last.Index)
 	case "asset":
 		return p.asset.String()
 	case "block", "height":

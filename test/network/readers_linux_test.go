@@ -40,6 +40,8 @@ const (
 	payee     = "payee"
 	bystander = "bystander"
 	staff     = "staff"
+	neighbour = "neighbour"  // makes only simple requests
+	slowPayee = "slow-payee" // the payee's second key
 )
 
 var readers = []string{employer, payee, bystander, staff}
@@ -117,7 +119,7 @@ func (p *payroll) batch() *ledger.Tx {
 func keyOf(reader string) apikey.Key {
 	key := apikey.Key{Name: reader, Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf(reader)}
 	if reader != staff {
-		key.Binding, key.LegRate = apikey.Bind(ledgertest.Address(reader)), 1_000_000
+		key.Binding, key.LegRate = apikey.Bind(ledgertest.Address(strings.TrimPrefix(reader, "slow-"))), 1_000_000
 	}
 	return key
 }
@@ -149,7 +151,7 @@ func TestNoMethodDecodesALargeReceiptWithoutReservingMemory(t *testing.T) {
 	defer n.Stop(context.Background())
 	memory := budget.New(budget.DefaultBytes)
 	others := memory.For(nil)
-	p.must(others.Keep(budget.DefaultBytes))
+	p.must(others.Keep(2 * budget.DefaultBytes))
 	access := jsonrpc.Access{KeysRequired: true}
 	for _, reader := range readers {
 		access.Keys = append(access.Keys, keyOf(reader).WithDefaults())
@@ -182,8 +184,8 @@ func TestNoMethodDecodesALargeReceiptWithoutReservingMemory(t *testing.T) {
 			refused += strings.Count(w.Body.String(), "limit of memory")
 		}
 	}
-	if refused == 0 || memory.Reserved() != budget.DefaultBytes {
-		t.Errorf("%d calls were refused, and %d bytes remain reserved", refused, memory.Reserved()-budget.DefaultBytes)
+	if refused == 0 || memory.Reserved() != 2*budget.DefaultBytes {
+		t.Errorf("%d calls were refused, and %d bytes remain reserved", refused, memory.Reserved()-2*budget.DefaultBytes)
 	}
 	p.must(n.Backend().WaitHeight(t.Context(), n.Backend().Height()+1)) // a refusal must not stop the node
 }
@@ -194,7 +196,7 @@ func TestReadersOfTheLargestBlocksCannotExhaustANode(t *testing.T) {
 	t.Parallel()
 	batches, copies, limit := 2, 2, int64(2<<30)
 	if InCampaign() {
-		batches, copies = 15, 32
+		batches, copies = 15, 12
 	}
 	p := newPayroll(t, batches)
 	p.startWithKeys()
@@ -211,6 +213,8 @@ func TestReadersOfTheLargestBlocksCannotExhaustANode(t *testing.T) {
 			}
 		}
 	}
+	following.Go(func() { p.stall(ctx, slowPayee, Ask("eth_getLogs", object{"blockHash": p.last.BlockHash})) })
+	following.Go(func() { p.probe(ctx) })
 	for range batches {
 		p.ask(staff, Ask("ledger_sendRawTransaction", wire.Bytes(p.batch().Raw)))
 	}
@@ -251,7 +255,7 @@ func TestReadersOfTheLargestBlocksCannotExhaustANode(t *testing.T) {
 
 // startWithKeys starts the validator with the readers' keys and an explorer, and waits until that has indexed the batches.
 func (p *payroll) startWithKeys() {
-	keys := ""
+	keys := keyOf(neighbour).Entry() + keyOf(slowPayee).Entry()
 	for _, reader := range readers {
 		keys += keyOf(reader).Entry()
 	}
@@ -338,6 +342,28 @@ func (p *payroll) fetch(reader string, r readRequest) error {
 		p.t.Errorf("%s %.100s by the %s: %s", r.url, r.body, reader, start)
 	}
 	return nil
+}
+
+// probe makes simple requests until ctx ends. None may be refused.
+func (p *payroll) probe(ctx context.Context) {
+	balance := readRequest{p.RPC(0).URL(), p.encode(Ask("eth_getBalance", ledgertest.Address(neighbour)))}
+	var slowest time.Duration
+	for ; ctx.Err() == nil; time.Sleep(100 * time.Millisecond) {
+		began := time.Now()
+		if err := p.fetch(neighbour, balance); err != nil {
+			p.t.Error(err)
+		}
+		slowest = max(slowest, time.Since(began))
+	}
+	p.t.Logf("the slowest simple request took %s", slowest)
+}
+
+// stall makes a call, and leaves its answer unread until ctx ends.
+func (p *payroll) stall(ctx context.Context, reader string, q Question) {
+	if response, err := http.DefaultClient.Do(requestAs(ctx, reader, p.RPC(0).URL(), p.encode(q))); err == nil {
+		<-ctx.Done()
+		response.Body.Close()
+	}
 }
 
 // subscribe keeps a subscription until ctx ends. It reads nothing if `stalled` is set.
