@@ -55,6 +55,8 @@ type Admission struct {
 	Tx *ledger.Tx
 	// Code is ledger.Applied if the transaction was added or was already pending.
 	Code ledger.Code
+	// Added is true if this call added the transaction.
+	Added bool
 	// Holder is the pending transaction with the same nonce, if Code is
 	// CodeDuplicateNonce.
 	Holder *ledger.Tx
@@ -166,6 +168,8 @@ func (a *Application) checkAndAdd(v *Admission, from string, check checkFunc) (e
 		switch what, v.Holder, first = a.pending.add(v.Tx, member, c.height, from); what {
 		case stale:
 			continue
+		case added:
+			v.Added = true
 		case nonceConflict:
 			v.Code = ledger.CodeDuplicateNonce
 		}

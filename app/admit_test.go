@@ -40,8 +40,11 @@ func TestAlreadyDecodedTransactionIsAdmittedWithoutDecodingAgain(t *testing.T) {
 	raw := c.pay("alice", 0, "bob", 5)
 	for want, raw := range map[ledger.Code][]byte{ledger.Applied: raw, ledger.CodeMalformed: raw[:len(raw)-1]} {
 		tx, code := ledger.Decode(c.Network(), raw)
-		if got, err := c.AdmitDecoded(tx, code); err != nil || got != (Admission{Hash: tx.Hash, Tx: tx, Code: want}) {
+		if got, err := c.AdmitDecoded(tx, code); err != nil || got != (Admission{Hash: tx.Hash, Tx: tx, Code: want, Added: want == ledger.Applied}) {
 			t.Errorf("want %s for the same transaction, got %+v, %v", want, got, err)
+		}
+		if again, err := c.Admit(raw); err != nil || again.Code != want || again.Added {
+			t.Errorf("resent: %+v, %v", again, err)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func TestAccessLogRecordsTheCallsOfAWebSocket(t *testing.T) {
 		say(t, c, text)
 		hear(t, c)
 	}
-	l.expect(t, "[] keyUnknown", "read ledger_waitReceipt ["+crypto.Hash{1}.String()+"] timeout", "read [] requestTooLarge",
+	l.expect(t, "[] keyUnknown", "read ledger_waitReceipt [] timeout", "read [] requestTooLarge",
 		"read ledger_subscribe ["+inLowerCase(bob)+"] ok")
 }
 
@@ -243,4 +243,54 @@ func TestBlockedAccessLogDelaysNoCall(t *testing.T) {
 			t.Error(err)
 		}
 	})
+}
+
+func TestAccessLogLimitsResentTransactionsAndRefusedCalls(t *testing.T) {
+	theContract(t) // outside the bubble, in which the limit does not refill
+	synctest.Test(t, func(t *testing.T) {
+		const burst = 300
+		l := newLogged(t, func(o *jsonrpc.Options) {
+			o.MaxBatch = 1000
+			o.Access.Keys = append(o.Access.Keys,
+				apikey.Key{Name: "alice", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf("alice"), Binding: apikey.Bind(alice)},
+				apikey.Key{Name: "slow", Scopes: apikey.Read, Hash: apikey.HashOf("slow"), Rate: 1, Burst: 1})
+		})
+		flood := func(secret, call string) { l.as(secret, "["+strings.Repeat(call+",", 2*burst)+call+"]") }
+		_, first := l.rawTx(t, 0, 1)
+		_, second := l.rawTx(t, 1, 1)
+		flood("alice", request("ledger_sendRawTransaction", first))
+		flood("alice", request("eth_sendRawTransaction", first))
+		l.as("alice", request("ledger_sendRawTransaction", second))
+		flood(l.secrets["read"], "1")
+		l.as(l.secrets["read"], request("ledger_status"))
+		for range 2 * burst {
+			l.as("slow", request("ledger_status"))
+		}
+		lines := map[string]int{}
+		for _, c := range l.calls(t) {
+			lines[c.Key]++
+		}
+		if lines["alice"] != burst+2 || lines["read"] != burst+1 || lines["slow"] != burst+1 {
+			t.Errorf("lines by key: %v", lines)
+		}
+		if err := l.Shutdown(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAccessLogOmitsBytesThatIdentifyNothing(t *testing.T) {
+	l := newLogged(t, nil)
+	tx, raw := l.rawTx(t, 0, 1)
+	private := crypto.Keccak256([]byte("a private key"))
+	for _, text := range []string{
+		request("ledger_sendRawTransaction", raw), request("ledger_getTransaction", tx.Hash),
+		request("ledger_getTransaction", private), request("ledger_getReceipt", private), request("eth_getTransactionByHash", private),
+		request("eth_getBlockByHash", private, false), request("ledger_getStateProof", hexOf(append([]byte("other/"), private[:]...))),
+	} {
+		l.as(l.secrets[everyScope], text)
+	}
+	if calls := l.calls(t); !slices.Contains(calls[1].About, tx.Hash.String()) || strings.Contains(l.text.String(), private.String()[:20]) {
+		t.Error(&l.text)
+	}
 }

@@ -241,6 +241,7 @@ func (m *memory) Admit(_ context.Context, tx *ledger.Tx, code ledger.Code) (nati
 	if result.Code != ledger.Applied {
 		return v, nil
 	}
+	v.Added = true
 	m.pending = append(m.pending, tx)
 	m.admitted = append(m.admitted, tx.Hash)
 	close(m.admission)

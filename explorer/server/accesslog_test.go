@@ -4,15 +4,22 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"iter"
+	"maps"
 	"net/http"
 	"net/netip"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/tallystick/tallystick/crypto"
+	"github.com/tallystick/tallystick/explorer/explorertest"
+	"github.com/tallystick/tallystick/explorer/explorertest/indextest"
+	"github.com/tallystick/tallystick/explorer/web"
+	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/rpc/accesslog"
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
@@ -30,6 +37,7 @@ func TestAccessLogRecordsRoutesAndNothingThatWasPlanted(t *testing.T) {
 	get("/ledger/accounts/"+other.String(), session...)
 	get("/api/v1/payments?reference=planted&minAmount=987654321987&payee="+alice, append(bearer("staff"), "X-Forwarded-For", "2001:db8::7")...)
 	get("/api/v1/transactions/"+hash, bearer("staff")...)
+	get("/transactions/"+hash, session...) // where a search for a private key leads
 	get("/search?q=planted", session...)
 	get("/accounts/planted", session...)
 	get("/planted", session...)
@@ -48,7 +56,8 @@ func TestAccessLogRecordsRoutesAndNothingThatWasPlanted(t *testing.T) {
 		"staff POST /sign-in [] ok",
 		"staff GET /accounts/{account} [" + strings.ToLower(other.String()) + "] notFound",
 		"staff GET /api/v1/payments [" + account + "] unprocessableEntity from 2001:db8::7",
-		"staff GET /api/v1/transactions/{hash} [" + hash + "] notFound",
+		"staff GET /api/v1/transactions/{hash} [] notFound",
+		"staff GET /transactions/{hash} [] notFound",
 		"staff GET /search [] ok",
 		"staff GET /accounts/{account} [] badRequest",
 		"staff [] notFound",
@@ -82,5 +91,25 @@ func TestAccessLogRecordsRoutesAndNothingThatWasPlanted(t *testing.T) {
 		if strings.Contains(strings.ToLower(text.String()), strings.ToLower(planted)) {
 			t.Errorf("the log contains %s", planted)
 		}
+	}
+}
+
+func TestAccessLogRecordsAHashOnlyIfAPageHasFoundIt(t *testing.T) {
+	var text bytes.Buffer
+	log, chain := accesslog.New(accesslog.Options{Stream: &text}), explorertest.New(t, 1)
+	tx, private := chain.Sign("alice", &ledger.SetKeys{}, ""), crypto.Hash{0xcd}.String()
+	chain.Block(tx)
+	p := newProtected(t, Options{AccessLog: log, Queries: indextest.Indexed(t, explorertest.SQLite(t), chain)}, testKey("staff"))
+	ask(p, http.MethodGet, "/transactions/"+tx.Hash.String(), bearer("staff")...)
+	wildcard := regexp.MustCompile(`\{\w+\}`)
+	for _, policies := range []iter.Seq[string]{maps.Keys(web.Policies()), maps.Keys(p.api.Policies())} {
+		for pattern := range policies {
+			if path := pattern[strings.Index(pattern, "/"):]; wildcard.MatchString(path) {
+				ask(p, http.MethodGet, wildcard.ReplaceAllString(path, private), bearer("staff")...)
+			}
+		}
+	}
+	if log.Close(); !strings.Contains(text.String(), tx.Hash.String()) || strings.Contains(text.String(), private[:42]) {
+		t.Error(&text)
 	}
 }

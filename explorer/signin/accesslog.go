@@ -1,6 +1,7 @@
 package signin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"net/netip"
@@ -25,6 +26,7 @@ type recorder struct {
 type line struct {
 	accesslog.Call
 	wanted bool
+	hashes []crypto.Hash // those in the path
 }
 
 type lineKey struct{}
@@ -49,10 +51,10 @@ func (rec recorder) begin(r *http.Request) (*http.Request, *line) {
 	if rec.proxies != nil {
 		proxies = rec.proxies()
 	}
-	l := &line{wanted: true}
+	l := &line{wanted: true, Call: accesslog.Call{Refused: true}} // until the site gets the request
 	l.Began, l.Server, l.Client = time.Now(), rec.site, ratelimit.FullAddressOf(r, proxies)
 	if l.Method = rec.routeOf(r); l.Method != "" {
-		noteSubjects(&l.About, r)
+		l.noteSubjects(r)
 	}
 	return r.WithContext(context.WithValue(r.Context(), lineKey{}, l)), l
 }
@@ -74,6 +76,13 @@ func (rec recorder) end(w http.ResponseWriter, l *line) {
 	}
 	if private, ok := w.(*privateWriter); ok && l.Result == "" {
 		l.Result = resultOf(private.status)
+		l.Refused = l.Refused || private.status == http.StatusTooManyRequests
+		// A hash that identifies nothing could be a private key. A request for a status succeeds for any hash.
+		if cmp.Or(private.status, http.StatusOK) == http.StatusOK && !strings.HasSuffix(l.Method, "/status") {
+			for _, hash := range l.hashes {
+				l.About.AddHash(hash)
+			}
+		}
 	}
 	rec.log.Record(&l.Call)
 }
@@ -114,12 +123,13 @@ func (rec recorder) routeOf(r *http.Request) string {
 // search could be for anything, and a reference is shorter than an address.
 var accountParameters = []string{"account", "payer", "payee", "sender", "owner", "spender", "member", "issuer", "q"}
 
-// noteSubjects adds the addresses and hashes in a request's path, and the accounts in its query.
-func noteSubjects(about *accesslog.Subjects, r *http.Request) {
+// noteSubjects notes the addresses and hashes in a request's path, and the accounts in its query.
+func (l *line) noteSubjects(r *http.Request) {
+	about := &l.About
 	for segment := range strings.SplitSeq(r.URL.Path, "/") {
 		if text, ok := pasted.Find(segment); ok {
 			if hash, err := crypto.ParseHash(text); err == nil {
-				about.AddHash(hash)
+				l.hashes = append(l.hashes, hash)
 			}
 			noteAddress(about, text)
 		}

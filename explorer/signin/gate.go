@@ -42,8 +42,9 @@ var (
 
 // caller is a client. If it is denied, only its grant can be set.
 type caller struct {
-	grant *grant          // nil if the key is missing or unknown
-	valid context.Context // ends when the grant or the session ends
+	grant   *grant          // nil if the key is missing or unknown
+	valid   context.Context // ends when the grant or the session ends
+	session *session        // nil for a bearer token
 }
 
 // Options configure a Gate.
@@ -97,6 +98,9 @@ func (g *Gate) Watch(ctx context.Context) {
 func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, serve func(http.ResponseWriter, *http.Request, *apikey.Key)) {
 	w = protect(w, r)
 	who, denied := g.authenticate(r)
+	if who.session != nil && !isBackground(r.URL.Path) {
+		who.session.idle.Reset(sessionIdle)
+	}
 	r, line := g.recorder.begin(r)
 	line.identify(who.grant, denied)
 	defer g.recorder.end(w, line) // also if a handler aborts its response with a panic
@@ -131,8 +135,18 @@ func (g *Gate) RequireKey(w http.ResponseWriter, r *http.Request, isAPI bool, se
 		line.Result = denied.name
 		g.deny(w, r, isAPI, denied)
 	default:
+		line.Refused = false
 		serve(w, r, &who.grant.key)
 	}
+}
+
+// RecordRefusal adds a request that the site has refused without calling RequireKey to the access log.
+func (g *Gate) RecordRefusal(r *http.Request, result string) {
+	who, denied := g.authenticate(r)
+	_, line := g.recorder.begin(r)
+	line.identify(who.grant, denied)
+	line.Result = result
+	g.recorder.end(nil, line)
 }
 
 // authenticate identifies the caller by the bearer token, or by the session cookie if there is no token.
@@ -142,7 +156,7 @@ func (g *Gate) authenticate(r *http.Request) (caller, *denial) {
 		if denied != nil {
 			return caller{grant: found}, denied
 		}
-		return caller{found, found.valid}, nil
+		return caller{grant: found, valid: found.valid}, nil
 	}
 	current := g.sessions.of(r)
 	switch {
@@ -153,10 +167,7 @@ func (g *Gate) authenticate(r *http.Request) (caller, *denial) {
 	case current.grant.key.Expired(time.Now()):
 		return caller{grant: current.grant}, deniedExpired
 	}
-	if !isBackground(r.URL.Path) {
-		current.idle.Reset(sessionIdle)
-	}
-	return caller{current.grant, current.valid}, nil
+	return caller{current.grant, current.valid, current}, nil
 }
 
 // bearerOf returns the request's bearer token, or "". It ignores other schemes, which are meant for a proxy.

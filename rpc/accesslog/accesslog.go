@@ -3,9 +3,11 @@
 //
 // A call never waits for the disk. It adds its line to a buffer, which one goroutine writes a few times a second, and
 // never syncs. If the buffer is full or a write fails, the lines are dropped and counted, and the next write reports
-// them in a "gap" line. Limits on customers and on unauthenticated callers keep them from rotating the history away.
+// them in a "gap" line. Limits on bound keys, refused calls and unauthenticated callers slow a flood that would rotate the
+// history away.
 //
-// No field of a Call takes text from a request, so that the log cannot contain a secret, a memo or an amount.
+// No field of a Call takes text from a request, so that secrets, memos and amounts stay out of the log. A caller can still
+// encode any bytes as an address.
 package accesslog
 
 import (
@@ -16,10 +18,16 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
-// linesPerSecond limits the lines of each bound key, and those of all unauthenticated callers together.
-const linesPerSecond = 10
+// The limit on the lines of each key, and on those of all unauthenticated callers together. Call.limit selects the calls
+// that count. One command of a customer can make dozens of calls at once.
+const (
+	linesPerSecond = 10
+	burstLines     = 300
+)
 
 // Options configure a Log.
 type Options struct {
@@ -37,10 +45,9 @@ type Log struct {
 	*writer
 	start func() // starts the writer, which a server without keys never needs
 
-	mu      sync.Mutex     // guards the fields below
-	second  time.Time      // when the current period of the limits began
-	counts  map[string]int // the limited calls of that period, by key; "" for unauthenticated callers
-	omitted map[string]gap // the calls over the limits that no line has reported yet, likewise
+	mu      sync.Mutex               // guards the fields below
+	limits  map[string]*rate.Limiter // by key; "" for unauthenticated callers
+	omitted map[string]gap           // the calls over the limits that no line has reported yet, likewise
 }
 
 // New returns a log without touching the disk. The caller must call Close.
@@ -49,7 +56,7 @@ func New(o Options) *Log {
 	if o.Dir != "" {
 		out = &files{path: filepath.Join(o.Dir, o.Name+extension), checkSpace: o.CheckSpace, problems: problemsOf(o), fileMiB: fileMiB}
 	}
-	l := &Log{writer: newWriter(out, problemsOf(o)), counts: map[string]int{}, omitted: map[string]gap{}}
+	l := &Log{writer: newWriter(out, problemsOf(o)), limits: map[string]*rate.Limiter{}, omitted: map[string]gap{}}
 	l.start = sync.OnceFunc(func() { go l.run(l.reportOmitted) })
 	return l
 }
@@ -81,12 +88,10 @@ func (l *Log) Record(c *Call) {
 func (l *Log) admit(group string, now time.Time) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.second) >= time.Second {
-		l.second = now
-		clear(l.counts)
+	if l.limits[group] == nil {
+		l.limits[group] = rate.NewLimiter(linesPerSecond, burstLines)
 	}
-	if l.counts[group] < linesPerSecond {
-		l.counts[group]++
+	if l.limits[group].Allow() {
 		return true
 	}
 	l.omitted[group] = l.omitted[group].plus(1, now)

@@ -116,25 +116,29 @@ func TestLineHasTheDocumentedFields(t *testing.T) {
 	})
 }
 
-func TestCustomersAndStrangersGetTenLinesASecond(t *testing.T) {
+func TestCustomersStrangersAndRefusalsGetABurstAndThenTenLinesASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		l := New(Options{Stream: &out})
-		neighbour, expired, payment := customer, staff, callOf(customer)
+		neighbour, expired, payment, refusal := customer, staff, callOf(customer), callOf(staff)
 		neighbour.Key = &apikey.Key{Name: "neighbour", Binding: customer.Key.Binding}
-		expired.Authenticated, payment.Accepted = false, true
+		expired.Authenticated, payment.Added, refusal.Refused = false, true, true
 		for range 3 {
-			record(l, callOf(customer), 100)
+			record(l, callOf(customer), 400)
 			record(l, payment, 20)
-			record(l, callOf(neighbour), 10)
+			record(l, callOf(neighbour), 100)
+			record(l, refusal, 400)
 			record(l, callOf(staff), 100)
-			record(l, callOf(Caller{}), 50)
-			record(l, callOf(expired), 50)
+			record(l, callOf(Caller{}), 200)
+			record(l, callOf(expired), 200)
 			time.Sleep(time.Second)
 		}
 		l.Close()
-		expectCounts(t, out.Bytes(), map[string]int{"shop": 90, "limit shop": 270, "neighbour": 30, "staff": 300, "": 30, "limit": 270})
-		expectMetric(t, l.metrics.omitted, 540)
+		expectCounts(t, out.Bytes(), map[string]int{
+			"shop": 320 + 60, "limit shop": 880, "neighbour": 300, "limit staff": 880, "limit": 880,
+			"staff": 320 + 300 + 100, "": 320 - 100, // the expired key shares the strangers' limit
+		})
+		expectMetric(t, l.metrics.omitted, 3*880)
 	})
 }
 

@@ -23,7 +23,8 @@ type Call struct {
 	Method      string // a JSON-RPC method or a route's pattern; empty if the server has none of the requested name
 	About       Subjects
 	Transaction crypto.Hash // the transaction that the call submitted, or zero
-	Accepted    bool        // the node accepted that transaction
+	Added       bool        // this call added that transaction to the mempool
+	Refused     bool        // no handler ran, so the key's rate does not limit such calls
 	Result      string      // OK, or the name of an error
 }
 
@@ -35,13 +36,13 @@ type Caller struct {
 	Authenticated bool
 }
 
-// limit returns the group whose limit the call counts against, if there is one. A bound key's rejected submission counts
-// as a read, because it costs the caller as little.
+// limit returns the group whose limit the call counts against, if there is one. A bound key's rejected or resent
+// transaction counts as a read, because it costs the caller as little. The key's leg rate limits new transactions.
 func (c *Call) limit() (group string, limited bool) {
 	if !c.Authenticated {
 		return "", true
 	}
-	return c.Key.Name, c.Key.Binding != nil && !c.Accepted
+	return c.Key.Name, c.Refused || c.Key.Binding != nil && !c.Added
 }
 
 // lineBytes is a buffer size that fits nearly every line.
@@ -101,6 +102,11 @@ func (s *Subjects) AddAddress(a crypto.Address) { s.add(a[:]) }
 
 // AddHash adds a hash.
 func (s *Subjects) AddHash(h crypto.Hash) { s.add(h[:]) }
+
+// RemoveHashes removes the hashes. A hash that identifies nothing could be a private key that was pasted by mistake.
+func (s *Subjects) RemoveHashes() {
+	s.count = uint8(len(slices.DeleteFunc(s.list[:s.count], func(x subject) bool { return x.size == crypto.HashSize })))
+}
 
 func (s *Subjects) add(value []byte) {
 	added := subject{size: uint8(len(value))}

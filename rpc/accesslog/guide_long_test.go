@@ -48,6 +48,7 @@ func TestGuideCommandsPrintTheDocumentedOutput(t *testing.T) {
 	check(t, err)
 	defer gaps.Close()
 	gap{250, yesterday.Add(12 * time.Hour)}.emit(gaps, "limit", "shop")
+	gap{40, yesterday.Add(13 * time.Hour)}.emit(gaps, reasonBlocked, "")
 
 	page := strings.ReplaceAll(string(read(t, "../../docs/operate/access-log.md")), shownYesterday, yesterday.Format(time.DateOnly))
 	examples := regexp.MustCompile("(?s)```sh\n(jq .*?)```\n\n```text\n(.*?)```").FindAllStringSubmatch(page, -1)

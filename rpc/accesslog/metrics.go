@@ -16,7 +16,7 @@ func newMetrics() *metrics {
 		}, []string{"reason"}),
 		omitted: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "tallystick_access_log_omitted_lines_total",
-			Help: "Calls of bound keys and unauthenticated callers that the access log only counted, because they exceeded its limit.",
+			Help: "Calls that the access log only counted, because they exceeded its limit.",
 		}),
 		unwritable: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "tallystick_access_log_unwritable", Help: "1 while the access log cannot be written, or its disk is nearly full.",

@@ -19,6 +19,8 @@ type trail struct {
 	// These fields describe the running call.
 	about       accesslog.Subjects
 	transaction crypto.Hash
+	added       bool // it has added the transaction to the mempool
+	null        bool // its result is null
 }
 
 // trail returns the trail of a message from an authenticated sender.
@@ -43,7 +45,10 @@ func (s *Server) logCall(m *message, c *call, began time.Time, e *Error) {
 	}
 	line := accesslog.Call{
 		Began: began, Server: serverName, Caller: t.caller,
-		About: t.about, Transaction: t.transaction, Accepted: c.submitted != nil, Result: accesslog.OK,
+		About: t.about, Transaction: t.transaction, Added: t.added, Refused: c.method == nil || c.refused != nil, Result: accesslog.OK,
+	}
+	if e != nil || t.null {
+		line.About.RemoveHashes()
 	}
 	if c.method != nil { // an unknown name could be anything
 		line.Method = c.method.Name
@@ -52,7 +57,7 @@ func (s *Server) logCall(m *message, c *call, began time.Time, e *Error) {
 		line.Result = cmp.Or(e.Data.Name, "error")
 	}
 	s.options.AccessLog.Record(&line)
-	t.about, t.transaction = accesslog.Subjects{}, crypto.Hash{}
+	*t = trail{keyed: t.keyed, caller: t.caller}
 }
 
 // About notes addresses that the call is about, for the access log. AddressOf and HashOf note their own results, so only
@@ -72,8 +77,11 @@ func (req *Request) AboutOptional(addresses ...*crypto.Address) {
 	}
 }
 
-// AboutHash is like About, for the hash of a transaction or a block.
+// AboutHash is like About, for the hash of a transaction or a block. The line omits it if the call fails or returns null.
 func (req *Request) AboutHash(h crypto.Hash) { req.message.trail.about.AddHash(h) }
 
 // Offered notes the transaction that the call submits, whether or not the node accepts it.
 func (req *Request) Offered(hash crypto.Hash) { req.message.trail.transaction = hash }
+
+// Added notes that the call has added its transaction to the mempool, which exempts its line from the limit.
+func (req *Request) Added() { req.message.trail.added = true }

@@ -138,6 +138,7 @@ func (s *Server) produce(ctx context.Context, m *message, method *Method, run fu
 	if result, err = render(value); err != nil {
 		return nil, s.explain(method.Name, err)
 	}
+	m.trail.null = string(result) == "null"
 	if e := s.accept(m, method, len(result)); e != nil {
 		return nil, e
 	}

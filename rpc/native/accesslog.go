@@ -18,10 +18,17 @@ func noteBody(req *jsonrpc.Request, b *ledger.Body) {
 	}
 }
 
-// noteStateKey notes the addresses in a state key, which follow the name of the record's kind and a slash.
+// stateKeyAddresses is the number of addresses that follow the name of a record's kind and a slash in its state key.
+var stateKeyAddresses = map[string]int{
+	"account": 1, "asset": 1, "balance": 2, "member": 1, "validator": 1, "holder": 2, "metadata": 1, "allowance": 3, "allowances": 1,
+	"recovery": 1, "unconfirmed": 1, "growth": 1, "placeholder": 2, "punishment": 1, "deposit": 1, "choice": 2, "hold": 1, "commitment": 1,
+}
+
+// noteStateKey notes the addresses in a state key of a known kind.
 func noteStateKey(req *jsonrpc.Request, key []byte) {
-	_, id, _ := bytes.Cut(key, []byte("/"))
-	for ; len(id) >= crypto.AddressSize; id = id[crypto.AddressSize:] {
+	kind, id, _ := bytes.Cut(key, []byte("/"))
+	for n := stateKeyAddresses[string(kind)]; n > 0 && len(id) >= crypto.AddressSize; n-- {
 		req.About(crypto.Address(id))
+		id = id[crypto.AddressSize:]
 	}
 }

@@ -204,6 +204,8 @@ type Transaction struct {
 type Verdict struct {
 	Hash crypto.Hash
 	Code ledger.Code // Applied: it is pending or committed
+	// Added is true if this submission added the transaction to the mempool, and false if it was resent.
+	Added bool
 
 	// For CodeNonceSpent and CodeDuplicateNonce, HolderHash and HolderBodyHash identify the transaction that
 	// already uses the nonce, if that transaction is known.

@@ -126,7 +126,7 @@ func (a *API) boundReceiptProof(ctx context.Context, req *jsonrpc.Request, hash 
 		return nil, err
 	}
 	if !visible.Whole(req.Binding(), &tx.Tx, events) {
-		return nil, jsonrpc.KindUnavailableToBound.With("the proof would contain other accounts' parts of the transaction: ledger_getReceipt returns yours")
+		return nil, jsonrpc.KindUnavailableToBound.With("a proof contains the whole transaction, and this API key can see only a part of it: ledger_getReceipt returns that part")
 	}
 	return a.receiptProof(ctx, req, hash)
 }

@@ -126,6 +126,9 @@ func (a *API) Admit(ctx context.Context, req *jsonrpc.Request, raw []byte) (verd
 	if err == nil && verdict.Accepted() {
 		req.Submitted(verdict.Hash)
 	}
+	if verdict.Added {
+		req.Added()
+	}
 	return verdict, err
 }
 

@@ -27,6 +27,7 @@ func TestAccessLogNamesDraftsAndAccountsButNoPaymentDetails(t *testing.T) {
 	f.expect(f.request("GET", draft, ""), http.StatusOK, "planted-reference")
 	f.sign(draft, f.keys[0])
 	f.request("GET", draft, "", "Authorization", "Bearer planted")
+	f.request("POST", draft+"/send", "", "Origin", "https://planted.example")
 	check(t, f.stop())
 	f.template.AccessLog.Close()
 
@@ -36,7 +37,8 @@ func TestAccessLogNamesDraftsAndAccountsButNoPaymentDetails(t *testing.T) {
 		clerk + `"method":"POST /new",` + about,
 		clerk + `"method":"GET /drafts/{id}",` + about,
 		clerk + `"method":"POST /drafts/{id}/sign",` + about,
-		`"about":["` + path.Base(draft) + `"],"result":"keyUnknown"`,
+		`"method":"GET /drafts/{id}","result":"keyUnknown"`,
+		clerk + `"method":"POST /drafts/{id}/send","result":"crossOrigin"`,
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("the log lacks %s:\n%s", want, &text)

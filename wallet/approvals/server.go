@@ -94,8 +94,9 @@ func isLoopback(hostPort string) bool {
 func (s *Service) handler(ctx context.Context) http.Handler {
 	routes, origins := s.routes(), http.NewCrossOriginProtection()
 	next := http.Handler(routes)
+	var gate *signin.Gate // nil without keys
 	if s.KeysFile != "" {
-		next = s.requireKeys(ctx, routes)
+		gate, next = s.requireKeys(ctx, routes)
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		head := w.Header()
@@ -109,6 +110,9 @@ func (s *Service) handler(ctx context.Context) http.Handler {
 		case s.KeysFile == "" && (!isLoopback(r.Host) || r.Header.Get("X-Forwarded-For")+r.Header.Get("Forwarded") != ""):
 			api.Problem(w, http.StatusForbidden, "without --keys-file, the service accepts only direct requests to localhost or a loopback address")
 		case origins.Check(r) != nil:
+			if gate != nil {
+				gate.RecordRefusal(r, "crossOrigin")
+			}
 			api.Problem(w, http.StatusForbidden, "the request came from another site, or a proxy has changed its Host header")
 		default:
 			next.ServeHTTP(w, r)
@@ -117,14 +121,14 @@ func (s *Service) handler(ctx context.Context) http.Handler {
 }
 
 // requireKeys puts the routes behind the sign-in. It follows the key file until ctx ends.
-func (s *Service) requireKeys(ctx context.Context, routes *http.ServeMux) http.Handler {
+func (s *Service) requireKeys(ctx context.Context, routes *http.ServeMux) (*signin.Gate, http.Handler) {
 	networkID := s.Node.Network().ID
 	gate := signin.New(signin.Options{
 		Site: "approvals", NetworkID: networkID, KeysFile: s.KeysFile, Log: s.Log,
 		AccessLog: s.AccessLog, Routes: routes, TrustedProxies: func() []netip.Prefix { return s.TrustedProxies },
 	})
 	go gate.Watch(ctx)
-	return reportLostForms(networkID, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return gate, reportLostForms(networkID, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		gate.RequireKey(w, r, strings.HasPrefix(r.URL.Path, api.Prefix+"/"), func(w http.ResponseWriter, r *http.Request, _ *apikey.Key) {
 			ratelimit.Pin(r.Context())
 			defer ratelimit.Unpin(r.Context())

@@ -167,7 +167,7 @@ func (b *Backend) unlessCommitted(hash crypto.Hash, reason error) (native.Verdic
 // Verdict identifies that transaction. A transaction that is already committed is never rejected, whatever
 // has happened to the sender since.
 func (b *Backend) verdict(ctx context.Context, a app.Admission) (native.Verdict, error) {
-	v := native.Verdict{Hash: a.Hash, Code: a.Code}
+	v := native.Verdict{Hash: a.Hash, Code: a.Code, Added: a.Added}
 	switch a.Code {
 	case ledger.CodeNonceSpent, ledger.CodeNonceTooLow, ledger.CodeSenderInactive:
 		if err := b.Index.WaitHeight(ctx, b.Store.Height()); err != nil {
