@@ -49,6 +49,16 @@ func ParseNetwork(s string) (netip.Prefix, bool) {
 	return p, err == nil && p == p.Masked() && !p.Addr().Is4In6()
 }
 
+// IsEveryAddress reports whether a network is 0.0.0.0/0 or ::/0. It is never trusted as a proxy, because any client could
+// then forge its address.
+func IsEveryAddress(network netip.Prefix) bool { return network.Bits() == 0 }
+
+// IsRemoteProxy reports whether a trusted proxy can be on another machine. Only such a proxy can provide TLS for a server
+// that listens beyond loopback.
+func IsRemoteProxy(proxy netip.Prefix) bool {
+	return !IsEveryAddress(proxy) && !proxy.Addr().IsLoopback()
+}
+
 // BasePathForm describes the values that ParseBasePath accepts.
 const BasePathForm = `a path such as "/ledger", made of letters, digits, "-", "_" and "."`
 

@@ -3,6 +3,8 @@ package config
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/tallystick/tallystick/internal/localpath"
 )
@@ -55,4 +57,19 @@ func (c Config) unsafePaths(home string) (found []UnsafeSetting) {
 		add("explorer.address_book", ServiceAddressBook, localpath.CheckUnlessExists(home, c.Explorer.AddressBook))
 	}
 	return found
+}
+
+// switchWords are values of log.access that are probably not meant as directories.
+var switchWords = []string{"off", "on", "none", "null", "no", "yes", "false", "true", "0", "1", "disable", "disabled", "enabled", "stderr", "stdout", "-"}
+
+// ambiguousAccessLog finds an access log whose directory is named like a switch or a stream.
+func (c Config) ambiguousAccessLog() []UnsafeSetting {
+	dir := c.Log.Access
+	if dir == AccessLogOff || !slices.Contains(switchWords, strings.ToLower(strings.TrimSpace(dir))) {
+		return nil
+	}
+	return []UnsafeSetting{{
+		Key: "log.access", Problem: fmt.Sprintf("= %q names a directory", dir),
+		Remedy: fmt.Sprintf("write %q to turn the log off, or %q to keep that directory", AccessLogOff, "./"+dir),
+	}}
 }

@@ -34,12 +34,16 @@ const (
 type UnsafeSetting struct {
 	Key     string
 	Problem string  // follows Key in a sentence, and contains no secret
-	Closes  Service // empty if the node uses the setting anyway
+	Closes  Service // empty if the node uses or ignores the setting
+	Ignored bool    // the node does not use the value
 	Remedy  string  // the edit that makes the setting safe
 }
 
 // Effect says what a node that starts with the setting does.
 func (u UnsafeSetting) Effect() string {
+	if u.Ignored {
+		return "the node ignores the value"
+	}
 	if u.Closes == "" {
 		return "the node uses the value anyway"
 	}
@@ -56,10 +60,12 @@ func (c Config) UnsafeSettings(home string) []UnsafeSetting {
 	return slices.Concat(
 		c.openServers(),
 		c.PlaintextKeys(),
+		c.proxiesEverywhere(),
 		c.openCometServers(),
 		c.cometDurationsWithoutUnit(),
 		c.ambiguousKeep(),
 		c.unsafePaths(home),
+		c.ambiguousAccessLog(),
 	)
 }
 
@@ -92,14 +98,17 @@ func (c Config) openServers() (found []UnsafeSetting) {
 }
 
 // PlaintextKeys finds the servers that would exchange API keys and balances with other machines in the clear. A trusted
-// proxy is taken to provide TLS. The remedies name no range, because a trusted address can forge any client's address.
+// proxy on another machine is taken to provide TLS. The remedies name no range, because a trusted address can forge any
+// client's address.
 func (c Config) PlaintextKeys() (found []UnsafeSetting) {
-	if len(c.RPC.TrustedProxies) > 0 {
-		return nil
+	for _, text := range c.RPC.TrustedProxies {
+		if proxy, ok := ParseNetwork(text); ok && IsRemoteProxy(proxy) {
+			return nil
+		}
 	}
 	const (
 		problem  = "= %q would exchange API keys and balances with other machines without TLS"
-		remedies = "listen on 127.0.0.1, or put a TLS proxy in front and list only its addresses in rpc.trusted_proxies"
+		remedies = "listen on 127.0.0.1, or put a TLS proxy in front and list only its addresses in rpc.trusted_proxies (loopback does not count)"
 	)
 	if c.RPC.KeysFile != "" && c.RPC.TLSCert == "" && !IsLoopback(c.RPC.Listen) {
 		found = append(found, UnsafeSetting{
@@ -112,6 +121,19 @@ func (c Config) PlaintextKeys() (found []UnsafeSetting) {
 			Key: "explorer.listen", Closes: ServiceExplorerServer,
 			Problem: fmt.Sprintf(problem, c.Explorer.Listen), Remedy: remedies,
 		})
+	}
+	return found
+}
+
+// proxiesEverywhere finds the trusted proxies that include every client.
+func (c Config) proxiesEverywhere() (found []UnsafeSetting) {
+	for _, text := range c.RPC.TrustedProxies {
+		if proxy, ok := ParseNetwork(text); ok && IsEveryAddress(proxy) {
+			found = append(found, UnsafeSetting{
+				Key: "rpc.trusted_proxies", Ignored: true,
+				Problem: fmt.Sprintf("has %q, which would let every client forge its address", text), Remedy: "list only the addresses of your proxies",
+			})
+		}
 	}
 	return found
 }

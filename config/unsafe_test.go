@@ -28,6 +28,15 @@ func TestUnsafeSettingsAreValidAndCloseOnlyTheirService(t *testing.T) {
 		keys + rpc + explorer + tls:                            {"explorer.listen": ServiceExplorerServer},
 		keys + rpc + explorer + tls + "explorer.public = true": nil,
 
+		keys + rpc + "rpc.trusted_proxies = ['127.0.0.1', '::1', '127.0.0.0/8']": {"rpc.listen": ServiceRPC},
+		keys + rpc + "rpc.trusted_proxies = ['127.0.0.1', '192.0.2.1']":          nil,
+		keys + rpc + "rpc.trusted_proxies = ['0.0.0.0/0', '::/0']":               {"rpc.listen": ServiceRPC, "rpc.trusted_proxies": ""},
+
+		"log.access = 'OFF'":    {"log.access": ""},
+		"log.access = 'stderr'": {"log.access": ""},
+		"log.access = 'off'":    nil,
+		"log.access = './none'": nil,
+
 		"comet.rpc.laddr = 'tcp://127.0.0.1:3, unix:///run/comet'":                                nil,
 		"comet.rpc.laddr = 'tcp://127.0.0.1:3, tcp://:4'\nrpc = {keys_file = 'k', public = true}": {"comet.rpc.laddr": ServiceCometRPC},
 		"comet.rpc.laddr = 'tcp://0.0.0.0:3'\nrpc.public = true":                                  nil,

@@ -65,7 +65,7 @@ func newApprovalsServe() *cobra.Command {
 			return exitError(exitUsage, err, "")
 		}
 		var err error
-		if s.TrustedProxies, err = parseNetworks("--trusted-proxies", proxies); err != nil {
+		if s.TrustedProxies, err = parseProxies(proxies); err != nil {
 			return err
 		}
 		if err := checkApprovalsKeys(s, f, *listen, *noKeys); err != nil {

@@ -78,7 +78,7 @@ func newConfigCheck() *cobra.Command {
 		}
 		log := node.NewLogger(c.ErrOrStderr(), config.Log{Format: "text", Level: "warn"})
 		problems := []error{doctor.CheckFiles(settings, dir, log), archiver.Check(settings.Storage, dir), checkHomeFiles(settings, dir), checkWebhookStarts(settings, dir)}
-		problems = append(problems, explorerhost.CheckDatabaseTLS(c.Context(), settings.Explorer, log))
+		problems = append(problems, doctor.CheckAccessLog(settings, dir), explorerhost.CheckDatabaseTLS(c.Context(), settings.Explorer, log))
 		for _, unsafe := range settings.UnsafeSettings(*home) {
 			problems = append(problems, unsafe)
 		}

@@ -107,7 +107,7 @@ func addSiteFlags(c *cobra.Command) *siteFlags {
 
 // options validates the flags and the address book.
 func (f *siteFlags) options() (o server.Options, err error) {
-	proxies, err := parseNetworks("--trusted-proxies", f.proxies)
+	proxies, err := parseProxies(f.proxies)
 	if err != nil {
 		return o, err
 	}

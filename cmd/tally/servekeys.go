@@ -18,13 +18,23 @@ func addProxiesFlag(c *cobra.Command, proxies *[]string) {
 		"list nothing else, because their X-Forwarded-For header is trusted; with --keys-file, needed if --listen is not a loopback address")
 }
 
-// checkPlaintextKeys refuses to accept API keys from other machines, unless a proxy provides TLS.
+// parseProxies parses --trusted-proxies.
+func parseProxies(texts []string) ([]netip.Prefix, error) {
+	proxies, err := parseNetworks("--trusted-proxies", texts)
+	if i := slices.IndexFunc(proxies, config.IsEveryAddress); i >= 0 {
+		return nil, exitError(exitUsage, fmt.Errorf("--trusted-proxies: %s would let every client forge its address", proxies[i]),
+			"list only the addresses of your proxies")
+	}
+	return proxies, err
+}
+
+// checkPlaintextKeys refuses to accept API keys from other machines, unless a proxy on another machine provides TLS.
 func checkPlaintextKeys(listen string, proxies []netip.Prefix) error {
-	if len(proxies) > 0 || config.IsLoopback(listen) {
+	if slices.ContainsFunc(proxies, config.IsRemoteProxy) || config.IsLoopback(listen) {
 		return nil
 	}
 	return exitError(exitUsage, fmt.Errorf("--listen %s would exchange API keys and balances with other machines without TLS", listen),
-		"listen on 127.0.0.1, or put a TLS proxy in front and list only its addresses in --trusted-proxies")
+		"listen on 127.0.0.1, or put a TLS proxy in front and list only its addresses in --trusted-proxies (loopback does not count)")
 }
 
 // usesAPIKey reports whether a service sends an API key to its nodes, in a header or a URL.

@@ -21,7 +21,9 @@ func readAccess(c config.RPC, home nodehome.Dir, log *slog.Logger) (jsonrpc.Acce
 		if !ok {
 			return a, fmt.Errorf("rpc.trusted_proxies: %q is not an IP address or CIDR range", text)
 		}
-		a.TrustedProxies = append(a.TrustedProxies, network)
+		if !config.IsEveryAddress(network) { // an unsafe setting
+			a.TrustedProxies = append(a.TrustedProxies, network)
+		}
 	}
 	if c.KeysFile == "" {
 		return a, nil

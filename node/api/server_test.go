@@ -118,3 +118,10 @@ func TestReloadNeverMakesAnOpenServerExchangeKeysInTheClear(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryAddressIsNotATrustedProxy(t *testing.T) {
+	a, err := readAccess(config.RPC{TrustedProxies: []string{"0.0.0.0/0", "127.0.0.1", "::/0"}}, "", nil)
+	if err != nil || len(a.TrustedProxies) != 1 || !a.TrustedProxies[0].Addr().IsLoopback() {
+		t.Error(a.TrustedProxies, err)
+	}
+}

@@ -114,6 +114,7 @@ var checks = []struct {
 }{
 	{"configuration", configuration},
 	{"configuration", unsafeSettings},
+	{"configuration", accessLog},
 	{"configuration", refusedReload},
 	{"configuration", servedCertificate},
 	{"genesis", genesisDocument},
