@@ -222,7 +222,7 @@ func asError(ctx context.Context, url string, err error) *Error {
 	}
 	var status rpc.HTTPError
 	if errors.As(err, &status) && status.StatusCode < 500 && status.StatusCode != 429 {
-		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: endpointHint, cause: err}
+		return &Error{Name: NameAnswer, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: statusHint(status.Body), cause: err}
 	}
 	if bytes.HasPrefix(bytes.TrimSpace(status.Body), []byte("<")) { // omit a gateway's HTML page
 		return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: HTTP status %s", url, status.Status), Node: url, Hint: unreachableHint, cause: err}
@@ -234,6 +234,15 @@ func asError(ctx context.Context, url string, err error) *Error {
 	}
 	return &Error{Name: NameUnreachable, Message: fmt.Sprintf("node %s: %s", url, reason(err)), Node: url, Hint: unreachableHint,
 		cause: err, unsent: isDialError(err)}
+}
+
+// statusHint returns the hint for a response that is not from the API. It recognises what Go's server and nginx answer
+// to plain HTTP on a TLS port.
+func statusHint(body []byte) string {
+	if bytes.Contains(body, []byte("HTTP request to an HTTPS server")) || bytes.Contains(body, []byte("sent to HTTPS port")) {
+		return "the port expects TLS: start the URL with https:// or wss://"
+	}
+	return endpointHint
 }
 
 func isDialError(err error) bool {

@@ -62,7 +62,7 @@ func (n *node) openSocket(ctx context.Context) (*socket, error) {
 			return nil, &Error{Name: NameAnswer,
 				Message: fmt.Sprintf("node %s: WebSocket handshake failed: HTTP status %s", n.url, response.Status),
 				Node:    n.url,
-				Hint:    endpointHint, cause: err}
+				Hint:    statusHint(body), cause: err}
 		}
 	}
 	if err != nil {

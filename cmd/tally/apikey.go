@@ -84,6 +84,12 @@ func newAPIKeyNew() *cobra.Command {
 	limit(&f.limits.MaxWaiting, "max-waiting", "the key's calls that can wait for receipts at once", apikey.CustomerLimits.MaxWaiting)
 	path := c.Flags().String("file", "", "the keys `FILE` to append the entry to; created if missing")
 	required(c, "name", "account")
+	c.PreRunE = func(*cobra.Command, []string) error { // before the check of required flags, which cannot give a hint
+		if f.name != "" && len(f.accounts) == 0 {
+			return exitError(exitUsage, errors.New("--account: missing"), "pass a customer's address, or `all` for a key that can read the whole ledger")
+		}
+		return nil
+	}
 	return withAction(c, func(c *cobra.Command, _ []string) error {
 		key, secret, err := f.generate(c)
 		if err != nil {

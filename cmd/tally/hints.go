@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 
@@ -166,6 +167,9 @@ func commandHint(e *client.Error) string {
 	}
 	if e.Name == client.NameIdempotencyHistory { // repeating the command is not enough
 		return e.Hint
+	}
+	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](e); untrusted {
+		return "pass the certificate of the authority that signed the node's certificate with --rpc-ca or $TALLY_RPC_CA"
 	}
 	if hint, ok := commandHints[e.Name]; ok || e.Pending { // failure.advice covers pending transactions
 		return hint
