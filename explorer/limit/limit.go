@@ -33,17 +33,29 @@ func New(all, client int) *Limit {
 // Acquire waits for a slot of the client and then a global slot, or until ctx ends. If ok is true,
 // the caller must call release.
 func (l *Limit) Acquire(ctx context.Context, client string) (release func(), ok bool) {
+	return l.AcquireWithin(ctx, client, nil)
+}
+
+// AcquireWithin is like Acquire, but also waits for the share of the key in ctx, between the two slots. A request that
+// waits for its client thus uses no share, and one that waits for its share uses no global slot.
+func (l *Limit) AcquireWithin(ctx context.Context, client string, shares *Shares) (release func(), ok bool) {
 	s := l.join(client)
 	if !take(ctx, s.taken) {
 		l.leave(client, s)
 		return nil, false
 	}
-	if !take(ctx, l.all) {
-		s.taken.Release(1)
-		l.leave(client, s)
+	releaseClient := func() { s.taken.Release(1); l.leave(client, s) }
+	releaseShare, ok := shares.Acquire(ctx)
+	if !ok {
+		releaseClient()
 		return nil, false
 	}
-	return func() { l.all.Release(1); s.taken.Release(1); l.leave(client, s) }, true
+	if !take(ctx, l.all) {
+		releaseShare()
+		releaseClient()
+		return nil, false
+	}
+	return func() { l.all.Release(1); releaseShare(); releaseClient() }, true
 }
 
 // TryAcquire is Acquire without waiting.

@@ -6,22 +6,22 @@ import (
 	"github.com/tallystick/tallystick/rpc/apikey"
 )
 
-// Shares keeps API keys from taking all slots of a pool. One key can use half of them, and bound keys together three
-// quarters, which keeps the rest for staff. Shares does not limit the pool itself. It is safe for concurrent use.
+// Shares keeps API keys from taking all slots of a pool. An unbound key can use half of them and a bound key a quarter.
+// Bound keys together can use three quarters, which keeps the rest for staff. Shares does not limit the pool itself. It is
+// safe for concurrent use.
 type Shares struct{ bound, unbound *Limit }
 
 // NewShares returns the shares of a pool that has the given number of slots.
 func NewShares(slots int) *Shares {
 	const unlimited = 1 << 30
-	half := max(1, slots/2)
-	return &Shares{bound: New(max(1, slots*3/4), half), unbound: New(unlimited, half)}
+	return &Shares{bound: New(max(1, slots*3/4), max(1, slots/4)), unbound: New(unlimited, max(1, slots/2))}
 }
 
-// Acquire waits until the key in ctx may take another slot, or until ctx ends. A request without a key does not wait.
-// Call Acquire before taking the slot. If ok is true, the caller must call release.
+// Acquire waits until the key in ctx may take another slot, or until ctx ends. A request without a key does not wait,
+// and nil Shares limit nobody. Call Acquire before taking the slot. If ok is true, the caller must call release.
 func (s *Shares) Acquire(ctx context.Context) (release func(), ok bool) {
 	switch key := apikey.FromContext(ctx); {
-	case key == nil:
+	case s == nil || key == nil:
 		return func() {}, true
 	case key.Binding != nil:
 		return s.bound.Acquire(ctx, KeyOf(ctx))

@@ -54,8 +54,8 @@ func TestOneKeyCannotTakeAllCallsToTheNode(t *testing.T) {
 		for range maxNodeCalls {
 			callers.Go(func() { _, _ = r.StatusOnNode(boundTo(t, "alice"), node, crypto.Hash{1}) })
 		}
-		if synctest.Wait(); node.calls.Load() != maxNodeCalls/2 {
-			t.Errorf("%d concurrent calls, want %d", node.calls.Load(), maxNodeCalls/2)
+		if synctest.Wait(); node.calls.Load() != maxNodeCalls/4 {
+			t.Errorf("%d concurrent calls, want %d", node.calls.Load(), maxNodeCalls/4)
 		}
 		callers.Wait()
 	})

@@ -88,13 +88,15 @@ func TestConcurrentExportsAreLimitedPerAPIKey(t *testing.T) {
 // The busy keys keep as many requests open as the server lets them. All keys share one address.
 func TestBusyKeysLeaveReadersAndRequestSlotsForOtherKeys(t *testing.T) {
 	for name, tc := range map[string]struct{ busy, others []string }{
-		"a customer":    {[]string{"alice"}, []string{"bob", "staff"}},
-		"staff":         {[]string{"staff"}, []string{"bob", "auditor"}},
-		"two customers": {[]string{"alice", "bob"}, []string{"staff"}},
+		"a customer":      {[]string{"alice"}, []string{"bob", "staff"}},
+		"staff":           {[]string{"staff"}, []string{"bob", "auditor"}},
+		"two customers":   {[]string{"alice", "bob"}, []string{"carol", "staff"}},
+		"three customers": {[]string{"alice", "bob", "carol"}, []string{"staff"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p := newProtected(t, Options{}, testKey("staff"), testKey("auditor"), testKey("alice", "alice"), testKey("bob", "bob"))
+				p := newProtected(t, Options{}, testKey("staff"), testKey("auditor"), testKey("alice", "alice"), testKey("bob", "bob"),
+					testKey("carol", "carol"))
 				finish := make(chan struct{})
 				p.pages = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 					_ = p.o.Queries.Together(r.Context(), func(context.Context) error { <-finish; return nil })
@@ -112,6 +114,39 @@ func TestBusyKeysLeaveReadersAndRequestSlotsForOtherKeys(t *testing.T) {
 				}
 				if waited := time.Since(start); waited > 0 {
 					t.Errorf("the other keys waited for %s", waited)
+				}
+				close(finish)
+				requests.Wait()
+			})
+		})
+	}
+}
+
+func TestWaitingRequestsDoNotDelayOtherKeys(t *testing.T) {
+	for name, tc := range map[string]struct {
+		perAddress int
+		other      string
+	}{
+		"waiting for the address's slot": {1, "dave"},
+		"waiting for the key's share":    {8, "staff"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				p := newProtected(t, Options{Limits: Limits{Concurrent: 8, AddressConcurrent: tc.perAddress}}, testKey("staff"),
+					testKey("alice", "alice"), testKey("bob", "bob"), testKey("carol", "carol"), testKey("dave", "dave"))
+				finish := make(chan struct{})
+				p.pages = http.HandlerFunc(func(http.ResponseWriter, *http.Request) { <-finish })
+				var requests sync.WaitGroup
+				for range 8 {
+					for _, key := range []string{"alice", "bob", "carol"} {
+						requests.Go(func() { ask(p, http.MethodGet, "/", bearer(key)...) })
+					}
+				}
+				synctest.Wait()
+				start := time.Now()
+				p.expect(http.StatusOK, statusPath, bearer(tc.other)...)
+				if waited := time.Since(start); waited > 0 {
+					t.Errorf("%s waited for %s", tc.other, waited)
 				}
 				close(finish)
 				requests.Wait()

@@ -246,11 +246,7 @@ func isDownload(path string) bool {
 func (s *Server) serveBuffered(w http.ResponseWriter, r *http.Request, isAPI bool) {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTimeout)
 	defer cancel()
-	release, ok := s.requestShares.Acquire(ctx)
-	if ok {
-		defer release()
-		release, ok = s.requests.Acquire(ctx, s.addressOf(r))
-	}
+	release, ok := s.requests.AcquireWithin(ctx, s.addressOf(r), s.requestShares)
 	if !ok {
 		api.Problem(w, http.StatusServiceUnavailable, "too many concurrent requests; try again later")
 		return
