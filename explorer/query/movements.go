@@ -156,16 +156,60 @@ const (
 // not change the payee's balance.
 const ofAccount = "(m.payer = ? OR m.payee = ? AND m.type NOT IN (22, 24))"
 
-// movementsAt returns the tables and the WHERE clause that select an account's movements at some positions. A bound
-// key finds them through the account's entries, because one position can have a movement for every customer, as
+// movementsAt returns the query for an account's first `limit` movements that match l's filter, at some consecutive
+// positions of the account. `after` has the keys of the cursor, if there is one.
+//
+// A bound key finds them through the account's entries, because one position can have a movement for every customer, as
 // the genesis block does. Other requests do the same if the positions include that block.
-func (q *reading) movementsAt(account crypto.Address, positions []any) fragment {
-	at, twice := "position IN ("+store.Marks(len(positions))+")", []any{account[:], account[:]}
-	if q.binding() == nil && !slices.Contains(positions, any(int64(0))) {
-		return sqlOf("movements m "+movementJoins+" WHERE m."+at+" AND "+ofAccount, slices.Concat(positions, twice)...)
+func (q *reading) movementsAt(account crypto.Address, positions []int64, after []any, l *list, p Page, limit int) fragment {
+	w, filter := windowOf(span{slices.Min(positions), slices.Max(positions)}), sqlOf(l.filter, l.filters...)
+	if q.binding() == nil && w.low.position > 0 {
+		where := sqlOf(" WHERE m.position IN (" + store.Marks(len(positions)) + ")")
+		for _, position := range positions {
+			where.args = append(where.args, position)
+		}
+		where = where.inside("", " AND "+ofAccount, account[:], account[:])
+		if after != nil {
+			op := "<"
+			if p.Ascending {
+				op = ">"
+			}
+			where = where.inside("", " AND (m.position <> ? OR m.n "+op+" ?)", after...)
+		}
+		return joinSQL([]fragment{where, filter}, "").inside("SELECT "+movementColumns+" FROM movements m "+movementJoins, l.order("m.", p)+" LIMIT ?", limit)
 	}
-	return sqlOf("(SELECT DISTINCT position, n FROM entries WHERE account = ? AND asset IN (SELECT asset FROM holdings WHERE account = ?) AND "+
-		at+") d "+q.db.JoinMovement()+" "+movementJoins+" WHERE 1 = 1", slices.Concat(twice, positions)...)
+	if after != nil {
+		w = w.after(movementKey{after[0].(int64), after[1].(int64)}, p.Ascending)
+	}
+	entries, joins := entriesPerLeg*limit, ""
+	if l.filter != "" {
+		entries, joins = allEvents, q.db.JoinMovement()+" "+movementJoins
+	}
+	// The keys are limited first, because reading a movement's columns takes several lookups.
+	keys := joinSQL([]fragment{q.firstEntries(account, w, l.order("", p), entries), filter}, ") d "+joins+" WHERE 1 = 1").
+		inside("SELECT DISTINCT d.position, d.n FROM (", l.order("d.", p)+" LIMIT ?", limit)
+	return keys.inside("SELECT "+movementColumns+" FROM (", ") d "+q.db.JoinMovement()+" "+movementJoins+l.order("d.", p))
+}
+
+// firstEntries selects the position and n of an account's first `limit` entries in a window. It merges the entries of
+// the account's balances, so that the database can stop early, unless there are more than maxMergedBalances.
+func (q *reading) firstEntries(account crypto.Address, w window, orderBy string, limit int) fragment {
+	const assets = "SELECT asset FROM holdings WHERE account = ?"
+	var ranges []string
+	var args []any
+	add := func(asset string, arg crypto.Address) {
+		r := w.condition().inside("SELECT position, n FROM entries WHERE ", " AND account = ? AND asset "+asset, account[:], arg[:])
+		ranges, args = append(ranges, r.text), append(args, r.args...)
+	}
+	var asset crypto.Address
+	for range q.rows("an account's balances", assets+" LIMIT ?", []any{account[:], maxMergedBalances + 1}, store.Bytes(asset[:])) {
+		add("= ?", asset)
+	}
+	if len(ranges) == 0 || len(ranges) > maxMergedBalances {
+		ranges, args = nil, nil
+		add("IN ("+assets+")", account)
+	}
+	return sqlOf(q.db.Merge(ranges, orderBy, limit)+orderBy+" LIMIT ?", append(args, limit)...)
 }
 
 // accountMovements scans the chain positions that involve an account, and collects the movements that match l's
@@ -173,26 +217,18 @@ func (q *reading) movementsAt(account crypto.Address, positions []any) fragment 
 func (q *reading) accountMovements(account crypto.Address, l *list, p Page) *List[Movement] {
 	l.letter = 'a'
 	limit, after := q.limit(p), q.after(l, p)
-	op := "<"
 	behind := int64(0) // the last possible event index in the scan direction
-	beyond := ""
 	if p.Ascending {
-		op, behind = ">", math.MaxInt64
+		behind = math.MaxInt64
 	}
 	if after != nil {
-		beyond = " AND (m.position <> ? OR m.n " + op + " ?)"
 		l.span = l.span.from(after[0].(int64), p.Ascending)
 	}
-	var places []any
-	for _, position := range q.positionsOf([]crypto.Address{account}, l.span, p, placesPerPage) {
-		places = append(places, position)
-	}
+	places := q.positionsOf([]crypto.Address{account}, l.span, p, placesPerPage)
 	out := &List[Movement]{Stamp: q.stamp(q.end()), Items: []Movement{}}
 	for part := range slices.Chunk(places, placesPerQuery) {
-		from := q.movementsAt(account, part)
-		batch := all(q, "movements", scanMovement, "SELECT "+movementColumns+" FROM "+from.text+beyond+
-			l.filter+" ORDER BY m.position"+p.order()+", m.n"+p.order()+" LIMIT ?",
-			slices.Concat(from.args, after, l.filters, []any{limit + 1 - len(out.Items)})...)
+		query := q.movementsAt(account, part, after, l, p, limit+1-len(out.Items))
+		batch := all(q, "movements", scanMovement, query.text, query.args...)
 		if out.Items = append(out.Items, batch...); len(out.Items) > limit {
 			out.Items = out.Items[:limit]
 			last := &out.Items[limit-1]

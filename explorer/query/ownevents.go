@@ -47,6 +47,9 @@ func (q *reading) isSmall(t outline) bool {
 	return t.events <= eventsPerAccount*len(q.binding().Accounts())
 }
 
+// entriesPerLeg is the most entries that one leg has, which is the number in a conversion.
+const entriesPerLeg = 4
+
 // allEvents is a limit that no transaction reaches.
 const allEvents = math.MaxInt32
 
@@ -75,7 +78,6 @@ func (q *reading) ownEvents(t outline, limit int) []Event {
 	}
 	own, at, firstLegs := map[int64][]Event{}, []any{t.position}, ""
 	if limit < t.events {
-		const entriesPerLeg = 4 // of a conversion
 		firstLegs = fmt.Sprintf(" ORDER BY n LIMIT %d", entriesPerLeg*(limit+1))
 	}
 	q.addDerived(own, q.movementsOfEntries(q.entriesAt("position, n", at, firstLegs)))
