@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -19,7 +20,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/tallystick/tallystick/app"
-	"github.com/tallystick/tallystick/config"
 	"github.com/tallystick/tallystick/crypto"
 	"github.com/tallystick/tallystick/ledger"
 	"github.com/tallystick/tallystick/ledger/store"
@@ -75,7 +75,8 @@ func createNetwork(n *node) (*ledger.GenesisState, error) {
 		return nil, err
 	}
 	defer files.Unlock()
-	if _, err := files.WriteConfig(0, config.Default()); err != nil {
+	// The builds can have different settings, so the file names none.
+	if err := os.WriteFile(files.Home(0).ConfigFile(), []byte("# the defaults\n"), 0o600); err != nil {
 		return nil, err
 	}
 	if err := n.writeKeys(); err != nil {
