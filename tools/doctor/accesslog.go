@@ -39,14 +39,19 @@ func creatable(dir string) error {
 	return disk.Writable(dir)
 }
 
-// accessLog finds an access log that cannot be written.
+// accessLog finds an access log that cannot be written. It also asks the running node, which may be another user.
 func accessLog(e *evidence) []Finding {
 	if e.configErr != nil {
 		return nil
 	}
+	f := Finding{Severity: Failure, Cost: "calls are served without a record",
+		Remedy: "make the directory writable for the node's user, free some space, or change log.access and restart the node"}
 	if err := CheckAccessLog(e.settings, e.home); err != nil {
-		return []Finding{{Severity: Failure, Problem: err.Error(), Cost: "calls are served without a record",
-			Remedy: "make the directory writable for the node's user, or set log.access to another one and restart the node"}}
+		f.Problem = err.Error()
+	} else if sample(e.metrics, "tallystick_access_log_unwritable") > 0 {
+		f.Problem = "the node cannot write its access log; its own log has the cause"
+	} else {
+		return nil
 	}
-	return nil
+	return []Finding{f}
 }

@@ -28,8 +28,9 @@ import (
 
 // uncheckedAlerts lists the Prometheus alerts that have no matching doctor check, with the reason for each.
 var uncheckedAlerts = map[string]string{
-	"Down":           "a node may be stopped on purpose; the report says that it is stopped, and what would prevent its start",
-	"StateGrowsFast": "it needs ten minutes of samples, which no node keeps; the report shows the size and the largest growth",
+	"Down":             "a node may be stopped on purpose; the report says that it is stopped, and what would prevent its start",
+	"AccessLogDropped": "it needs fifteen minutes of samples, which no node keeps; the access log itself lists its gaps",
+	"StateGrowsFast":   "it needs ten minutes of samples, which no node keeps; the report shows the size and the largest growth",
 }
 
 // condition is a test case. `cause` introduces a problem into the data collected from a healthy node. The check named
@@ -97,14 +98,15 @@ func alertConditions(t *testing.T) map[string]condition {
 			metric("tallystick_state_memory_bytes 6\ntallystick_node_memory_limit_bytes 10\ntallystick_state_records 1")},
 		"MemberNearGrowthLimit": {"state", "today's limit",
 			metric("tallystick_state_daily_limit_records 10\n" + `tallystick_state_daily_used_records{admin="0xA",member="A"} 9`)},
-		"CertificateExpires": {"configuration", "until 2001", metric("tallystick_node_tls_certificate_expiry_seconds 1e+09")},
-		"ClockOff":           {"clocks", "this machine", func(e *evidence) { e.clockOffsets = map[string]time.Duration{"a": time.Minute} }},
-		"ReloadRefused":      {"configuration", "last reload", metric("tallystick_node_reload_failed 1")},
-		"UnsafeSetting":      {"configuration", "unsafe settings", metric("tallystick_node_unsafe_settings 1")},
-		"WebhookLate":        {"webhooks", "erp is 1002 blocks", metric(`tallystick_webhook_lag_blocks{webhook="erp"} 1002`)},
-		"WebhookStopped":     {"webhooks", "erp is stuck", metric(`tallystick_webhook_stuck{reason="pruned",webhook="erp"} 1`)},
-		"ExplorerBehind":     {"explorer", "only 0 of", metric("tallystick_node_explorer_height 0")},
-		"ExplorerWrong":      {"explorer", "differs", metric("tally_explorer_differences 2")},
+		"CertificateExpires":  {"configuration", "until 2001", metric("tallystick_node_tls_certificate_expiry_seconds 1e+09")},
+		"ClockOff":            {"clocks", "this machine", func(e *evidence) { e.clockOffsets = map[string]time.Duration{"a": time.Minute} }},
+		"ReloadRefused":       {"configuration", "last reload", metric("tallystick_node_reload_failed 1")},
+		"UnsafeSetting":       {"configuration", "unsafe settings", metric("tallystick_node_unsafe_settings 1")},
+		"AccessLogUnwritable": {"configuration", "access log", metric("tallystick_access_log_unwritable 1")},
+		"WebhookLate":         {"webhooks", "erp is 1002 blocks", metric(`tallystick_webhook_lag_blocks{webhook="erp"} 1002`)},
+		"WebhookStopped":      {"webhooks", "erp is stuck", metric(`tallystick_webhook_stuck{reason="pruned",webhook="erp"} 1`)},
+		"ExplorerBehind":      {"explorer", "only 0 of", metric("tallystick_node_explorer_height 0")},
+		"ExplorerWrong":       {"explorer", "differs", metric("tally_explorer_differences 2")},
 	}
 }
 
