@@ -49,6 +49,7 @@ func newDiskFixture(t *testing.T, binary string, random *rand.Rand) *diskFixture
 		// Without snapshots, a join fetches every block, so that all answers remain comparable.
 		Config: func(_ int, c *config.Config) { c.Snapshot.Interval = 0 },
 	})
+	n.omitDefaultSettings() // the binary can be an earlier release
 	f := &diskFixture{network: n, binary: binary, backup: filepath.Join(t.TempDir(), "backup"), files: map[string]databaseFiles{}}
 	n.StartAll()
 	n.WaitCaughtUp(n.All()...)

@@ -19,9 +19,11 @@ import (
 	"github.com/tallystick/tallystick/node/storage/index"
 	"github.com/tallystick/tallystick/rpc"
 	"github.com/tallystick/tallystick/rpc/apikey"
+	"github.com/tallystick/tallystick/rpc/budget"
 	"github.com/tallystick/tallystick/rpc/eth"
 	"github.com/tallystick/tallystick/rpc/feed"
 	"github.com/tallystick/tallystick/rpc/jsonrpc"
+	"github.com/tallystick/tallystick/rpc/native"
 	"github.com/tallystick/tallystick/rpc/visible"
 	"github.com/tallystick/tallystick/rpc/wire"
 )
@@ -81,6 +83,10 @@ type withState struct {
 }
 
 func (b withState) State() (ledger.Reader, error) { return b.state, nil }
+
+func (b withState) Metered(memory *budget.Reservation) native.Backend {
+	return withState{b.Backend.Metered(memory).(*Backend), b.state}
+}
 
 func newSuccessor(t testing.TB, state *ledger.GenesisState) *successor {
 	events, err := ledger.NewOpeningEvents(state.Changes)
