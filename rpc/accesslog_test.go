@@ -253,7 +253,8 @@ func TestAccessLogLimitsResentTransactionsAndRefusedCalls(t *testing.T) {
 			o.MaxBatch = 1000
 			o.Access.Keys = append(o.Access.Keys,
 				apikey.Key{Name: "alice", Scopes: apikey.Read | apikey.Submit, Hash: apikey.HashOf("alice"), Binding: apikey.Bind(alice)},
-				apikey.Key{Name: "slow", Scopes: apikey.Read, Hash: apikey.HashOf("slow"), Rate: 1, Burst: 1})
+				apikey.Key{Name: "slow", Scopes: apikey.Read, Hash: apikey.HashOf("slow"), Rate: 1, Burst: 1},
+				apikey.Key{Name: "legs", Scopes: apikey.Submit, Hash: apikey.HashOf("legs"), Limits: apikey.Limits{LegRate: 1}})
 		})
 		flood := func(secret, call string) { l.as(secret, "["+strings.Repeat(call+",", 2*burst)+call+"]") }
 		_, first := l.rawTx(t, 0, 1)
@@ -261,6 +262,10 @@ func TestAccessLogLimitsResentTransactionsAndRefusedCalls(t *testing.T) {
 		flood("alice", request("ledger_sendRawTransaction", first))
 		flood("alice", request("eth_sendRawTransaction", first))
 		l.as("alice", request("ledger_sendRawTransaction", second))
+		_, third := l.rawTx(t, 2, 1)
+		_, overTheRate := l.rawTx(t, 3, 1)
+		l.as("legs", request("ledger_sendRawTransaction", third))
+		flood("legs", request("ledger_sendRawTransaction", overTheRate))
 		flood(l.secrets["read"], "1")
 		l.as(l.secrets["read"], request("ledger_status"))
 		for range 2 * burst {
@@ -270,7 +275,7 @@ func TestAccessLogLimitsResentTransactionsAndRefusedCalls(t *testing.T) {
 		for _, c := range l.calls(t) {
 			lines[c.Key]++
 		}
-		if lines["alice"] != burst+2 || lines["read"] != burst+1 || lines["slow"] != burst+1 {
+		if lines["alice"] != burst+2 || lines["read"] != burst+1 || lines["slow"] != burst+1 || lines["legs"] != burst+1 {
 			t.Errorf("lines by key: %v", lines)
 		}
 		if err := l.Shutdown(t.Context()); err != nil {
@@ -292,5 +297,13 @@ func TestAccessLogOmitsBytesThatIdentifyNothing(t *testing.T) {
 	}
 	if calls := l.calls(t); !slices.Contains(calls[1].About, tx.Hash.String()) || strings.Contains(l.text.String(), private.String()[:20]) {
 		t.Error(&l.text)
+	}
+}
+
+func TestAccessLogOmitsTheHashOfBytesThatAreNoTransaction(t *testing.T) {
+	l := newLogged(t, nil)
+	l.as(l.secrets[everyScope], request("eth_sendRawTransaction", crypto.Keccak256([]byte("a private key"))))
+	if calls := l.calls(t); len(calls) != 1 || calls[0].Transaction != "" {
+		t.Errorf("%+v", calls)
 	}
 }

@@ -19,8 +19,10 @@ import (
 // envelopes.
 func (a *API) sendRawTransaction(ctx context.Context, req *jsonrpc.Request, raw wire.Bytes) (any, error) {
 	hash := crypto.Keccak256(raw)
-	req.Offered(hash)
 	known, err := a.node.Transaction(hash)
+	if known != nil { // Admit notes any other transaction, but not undecodable bytes, which could be a pasted key
+		req.Offered(hash)
+	}
 	switch {
 	case err != nil:
 		return nil, err

@@ -43,9 +43,10 @@ func (s *Server) logCall(m *message, c *call, began time.Time, e *Error) {
 	if s.options.AccessLog == nil || !t.keyed {
 		return
 	}
+	refused := c.method == nil || c.refused != nil || e != nil && e.Data.Name == KindRate.Name // a handler charges the leg rate
 	line := accesslog.Call{
 		Began: began, Server: serverName, Caller: t.caller,
-		About: t.about, Transaction: t.transaction, Added: t.added, Refused: c.method == nil || c.refused != nil, Result: accesslog.OK,
+		About: t.about, Transaction: t.transaction, Added: t.added, Refused: refused, Result: accesslog.OK,
 	}
 	if e != nil || t.null {
 		line.About.RemoveHashes()

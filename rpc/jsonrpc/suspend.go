@@ -124,12 +124,13 @@ func (s *suspendedCalls) takeReady() []*suspendedCall {
 func (c *webSocket) resumeReady() {
 	var messages []*message
 	var answers [][]byte
-	mayWait := true // for memory; not if that could be held by the answers so far, and at most once in vain
+	// A call does not wait for memory that the answers so far could hold, or after another has waited in vain.
+	held, starved := 0, false
 	for calls := c.suspended.takeReady(); len(calls) > 0; calls = c.suspended.takeReady() {
 		for _, call := range calls {
-			call.message.starved = !mayWait
+			call.message.starved = starved || held > budget.SmallBytes
 			answer := c.server.resume(call)
-			mayWait = !call.message.starved && len(answer) <= budget.SmallBytes
+			held, starved = held+len(answer), call.message.starved
 			c.outbox.add(len(answer))
 			messages, answers = append(messages, call.message), append(answers, answer)
 		}
