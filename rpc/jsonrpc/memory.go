@@ -32,7 +32,7 @@ func (req *Request) Retry(ctx context.Context, read func() error) error {
 	return req.server.retry(ctx, req.message, read)
 }
 
-// retry implements Request.Retry. Once a call has waited in vain, the other calls of its batch do not wait.
+// retry implements Request.Retry. Once a call's wait has timed out, the other calls of its batch do not wait.
 func (s *Server) retry(ctx context.Context, m *message, work func() error) error {
 	if m.starved {
 		return work()

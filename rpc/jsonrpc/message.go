@@ -24,7 +24,7 @@ type message struct {
 
 	received reservation        // its share of the memory for requests
 	memory   budget.Reservation // for its work and its results
-	starved  bool               // one of its calls has waited for memory in vain
+	starved  bool               // its calls must not wait for memory, as after a timeout
 	response []byte             // replaces calls if refuseBatch has answered the message
 	refused  *Error             // the error in that response
 	trail    trail              // for the access log

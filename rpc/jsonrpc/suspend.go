@@ -124,7 +124,7 @@ func (s *suspendedCalls) takeReady() []*suspendedCall {
 func (c *webSocket) resumeReady() {
 	var messages []*message
 	var answers [][]byte
-	// A call does not wait for memory that the answers so far could hold, or after another has waited in vain.
+	// A call does not wait for memory that the answers so far could hold, or after another call's wait has timed out.
 	held, starved := 0, false
 	for calls := c.suspended.takeReady(); len(calls) > 0; calls = c.suspended.takeReady() {
 		for _, call := range calls {
